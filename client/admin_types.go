@@ -1008,6 +1008,17 @@ type TokenLink struct {
 	Succeeds bool `json:"succeeds,omitempty"`
 }
 
+// TopicChangeEffect says what a change of a topic would delete.
+type TopicChangeEffect struct {
+	// KeepsLess means that the topic may lose messages that it keeps now, at once or later. A protected topic refuses that.
+	KeepsLess bool   `json:"keeps_less"`
+	Stored    uint64 `json:"message_count"`
+	// Deleted counts the stored messages that the limits would delete within a minute, and that compaction would remove.
+	Deleted      uint64 `json:"deleted_messages"`
+	ByCompaction uint64 `json:"compacted_messages"` // the part of Deleted that goes when its segments are sealed and compacted
+	AtMost       bool   `json:"deleted_at_most"`    // Deleted is an upper bound
+}
+
 // TopicRef has the names and ids of a topic, and what decides the partition of a key.
 type TopicRef struct {
 	Name       string        `json:"name"` // the full name, which Kafka's clients use too

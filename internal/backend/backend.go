@@ -66,6 +66,9 @@ type Backend interface {
 	// Consumers lists the consumers and groups that have an offset in a partition, and which
 	// messages each protects from retention. ok is false if the partition cannot be read now.
 	Consumers(group uint64, done func(consumers []partition.Consumer, ok bool))
+	// Foresee counts the messages of a partition that a change of its topic would delete, at a time in µs. ok is false if the
+	// partition cannot be read now.
+	Foresee(group uint64, change *metadata.TopicAlteration, now uint64, done func(_ partition.Forecast, ok bool))
 	// Producers lists the sequenced producers of a partition. ok is false unless this node has a replica that can be read now.
 	Producers(group uint64, done func(producers []partition.ProducerState, ok bool))
 	// Point describes a partition as of an op of the metadata. It gives nil unless this node has a replica that can be read now.

@@ -45,6 +45,8 @@ const (
 	ReadArrival
 	// ReadUploads runs a PollRequest with Uploads.
 	ReadUploads
+	// ReadForecast counts what Change would delete, at the time Value.
+	ReadForecast
 )
 
 // Read is a read that one node's replica serves for a client of another node.
@@ -53,6 +55,8 @@ type Read struct {
 	PollRequest
 	Value uint64
 	After Progress // A replica that has not got this far refuses the read.
+	// Change is an encoded metadata.TopicAlteration, with ReadForecast.
+	Change string
 }
 
 // Progress is what the reads of a node must include in one partition.
@@ -83,6 +87,7 @@ type ReadResult struct {
 	Found     bool
 	Oldest    partition.Bound
 	Consumers []partition.Consumer
+	Forecast  partition.Forecast
 	Code      galgo.Code         // of a poll
 	Messages  partition.Received // of a poll with CodeOK, once they have been read
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"galgo"
@@ -43,6 +44,11 @@ const (
 
 // ProtectedAdvice follows the text of galgo.CodeTopicProtected, where a protocol has one.
 const ProtectedAdvice = "if its messages are meant to go, first run galgo topic update TOPIC --set protected=false"
+
+// ProtectedAdviceFor is ProtectedAdvice for the topic with a full name.
+func ProtectedAdviceFor(name string) string {
+	return strings.Replace(ProtectedAdvice, "TOPIC", name, 1)
+}
 
 // MirrorRefusal explains galgo.CodeTopicMirrored for a topic, or for a whole stream if it has no such topic. It returns nil if
 // the view has no mirror there.

@@ -16,18 +16,25 @@ import (
 func destructive(c *command, run func(ctx context.Context, e *env, yes bool, args []string) error) *command {
 	yes := false
 	c.connects = true
-	c.flags = func(fs *flagSet) {
-		fs.BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation; implied without a terminal")
-	}
+	c.flags = func(fs *flagSet) { registerYes(fs, &yes) }
 	c.run = func(ctx context.Context, e *env, args []string) error { return run(ctx, e, yes, args) }
 	return c
+}
+
+func registerYes(fs *flagSet, yes *bool) {
+	fs.BoolVarP(yes, "yes", "y", false, "do not ask for confirmation; implied without a terminal")
+}
+
+// asks reports whether there is somebody to ask, who has not agreed already.
+func (e *env) asks(yes bool) bool {
+	return !yes && isTerminal(e.program.Stdin) && isTerminal(e.program.Stderr)
 }
 
 // confirmThen calls change. On a terminal and without yes, it first prints what will be lost and
 // asks for confirmation. limited is ctx with the command's timeout. The wait for the user must not
 // count against that timeout, so after a prompt change gets a new one.
 func (e *env) confirmThen(ctx, limited context.Context, yes bool, loss func(context.Context) (string, error), change func(context.Context) error) error {
-	if yes || !isTerminal(e.program.Stdin) || !isTerminal(e.program.Stderr) {
+	if !e.asks(yes) {
 		return change(limited)
 	}
 	what, err := loss(limited)

@@ -28,7 +28,7 @@ func TestKeysAreKept(t *testing.T) {
 func TestTombstonesAreSentShownAndCopied(t *testing.T) {
 	t.Parallel()
 	x := newCopying(t)
-	x.must("topic create s keyed 1")
+	x.must("topic create s keyed 1 --compact")
 	long := strings.Repeat("k", 150_000)
 	x.must("message send s keyed --message-key zoe --tombstone")
 	x.must("message send s keyed --message-key " + long + " --partition-id 0 --tombstone")

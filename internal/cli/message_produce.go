@@ -116,6 +116,11 @@ func (f *produceFlags) run(ctx context.Context, e *env, args []string) error {
 				return err
 			}
 		}
+		if f.keys.tombstone && !f.keys.force {
+			if err := refuseTombstoneAsValue(limited, c, topic); err != nil {
+				return err
+			}
+		}
 		f.delay.noteNoQueue(limited, e, c, topic.Name)
 		var to recordSink
 		if f.checkKeys(limited, e, c, topic) {
@@ -137,8 +142,7 @@ func (f *produceFlags) checkKeys(ctx context.Context, e *env, c *client.Client, 
 	case !k.tombstone && check.Mixed:
 		e.say("Warning: %s has keys in other partitions than its key hash (%v) chooses, so these messages may not follow the earlier ones of their keys. "+
 			"A producer has another hash, or partitions were added. See --partition, and galgo topic update --key-hash.", topic.Name, topic.KeyHash)
-	case k.tombstone && err == nil && !check.Compacted:
-		e.say("%s is not compacted, so a tombstone deletes nothing; galgo topic update %[1]s --compact changes that.", topic.Name)
+	case k.tombstone && err == nil && !check.Compacted: // It was forced, and has no keys to find.
 	default:
 		return k.tombstone && hashed
 	}

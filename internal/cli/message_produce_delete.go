@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"time"
 
 	"galgo"
@@ -84,4 +85,15 @@ func (d *keyDeleter) Close(context.Context) error {
 	close(d.queue)
 	<-d.ended
 	return d.err
+}
+
+const forceTombstoneUsage = "store a tombstone also in a topic that is not compacted, where it is only a null value"
+
+// refuseTombstoneAsValue refuses a tombstone that would delete nothing, and reach consumers that may not expect a null value.
+func refuseTombstoneAsValue(ctx context.Context, c *client.Client, topic client.TopicRef) error {
+	if check, err := c.Admin().CheckKeys(ctx, topic); err != nil || check.Compacted { // The send reports what is wrong.
+		return nil
+	}
+	err := fmt.Errorf("nothing is sent: %s is not compacted, so a tombstone deletes no message, and its consumers would get a null value", topic.Name)
+	return withHint(err, "If they expect that, add --force. Its messages go only by retention, or with galgo topic trim or purge.")
 }

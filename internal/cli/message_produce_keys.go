@@ -18,6 +18,7 @@ type produceKeys struct {
 	field       string
 	separator   []byte
 	tombstone   bool
+	force       bool // see refuseTombstoneAsValue
 	asJSON      bool // A schema encodes the keys, so a field may be an object.
 	nullIsEmpty bool // In a table it is an empty cell.
 
@@ -38,6 +39,7 @@ func (k *produceKeys) register(fs *flagSet) {
 		return err
 	})
 	fs.BoolVar(&k.tombstone, "tombstone", false, "delete keys from a compacted topic: --key, or those of the input")
+	fs.BoolVar(&k.force, "force", false, forceTombstoneUsage)
 }
 
 func (k *produceKeys) check() error {

@@ -39,7 +39,7 @@ func TestProduceTakesFilesAsPeopleSaveThem(t *testing.T) {
 		{file: "a.png", content: "\x89PNG\r\n\x00", flags: "--format whole --key logo", want: "logo|\x89PNG\r\n\x00\n"},
 		{file: "a.txt", content: "a:1\n \t\nb: \n", flags: "-K :", want: "a|1\nb| \n"},
 		{file: "a.txt", content: " \n", flags: "--encoding binary", want: "| \n"},
-		{file: "keys", content: "ada\nbob\n", flags: "--tombstone", want: "ada|\nbob|\n"},
+		{file: "keys", content: "ada\nbob\n", flags: "--tombstone --force", want: "ada|\nbob|\n"},
 
 		{file: "a.csv", content: "ID,n\n1,2\n", flags: "--key-field id", fails: `line 2: there is no field "id" for --key-field; the record has "ID", "n"`},
 		{file: "a.json", content: "{\"id\":1}\n{\"id\":null}\n", flags: "--key-field id", fails: `line 2: the field "id" is null`},
@@ -83,7 +83,7 @@ func TestProduceWarnsOfKeysThatWillSurprise(t *testing.T) {
 	must(t, environ, "topic create s.plain")
 	must(t, environ, "topic create s.state --compact")
 	for _, tt := range []struct{ line, stdin, warning string }{
-		{"produce s.plain --tombstone", "ada\n", "s.plain is not compacted"},
+		{"produce s.plain --tombstone --force", "ada\n", ""},
 		{"produce s.state --tombstone", "ada\n", ""},
 		{"produce s.state --format csv --key-field id", "id,n\n1,2\n,3\n,4\n", "The key is empty in 2 messages"},
 		{"produce s.plain", "no key\n", ""},
@@ -157,7 +157,7 @@ func TestConsumeFromAPlaceToAPlace(t *testing.T) {
 	environ := startNode(t)
 	for _, line := range []string{
 		"topic create s.a 2", "topic create s.b", "topic create s.copy 2", "produce s.a m0 m1 m2 m3 --partition 0 -H trace=7 -H n:uint32:1",
-		"produce s.a other --partition 1 --key k", "produce s.b --tombstone --key gone",
+		"produce s.a other --partition 1 --key k", "produce s.b --tombstone --force --key gone",
 	} {
 		must(t, environ, line)
 	}

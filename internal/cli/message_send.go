@@ -29,6 +29,7 @@ type sendFlags struct {
 	headers   []string
 	file      string
 	tombstone bool
+	force     bool // see refuseTombstoneAsValue
 	encoding  input.Encoding
 }
 
@@ -55,6 +56,7 @@ every partition that has the key, as in galgo produce.`,
 			fs.Int64Var(&f.partition, "partition-id", -1, "partition to send to")
 			fs.StringVarP(&f.key, "message-key", "m", "", "key of every message, also as --key; without --partition-id its hash picks the partition")
 			fs.BoolVar(&f.tombstone, "tombstone", false, "send one tombstone for --message-key, instead of messages")
+			fs.BoolVar(&f.force, "force", false, forceTombstoneUsage)
 			fs.StringArrayVarP(&f.headers, "headers", "H", nil, "KEY=VALUE or KEY:KIND:VALUE, a header of every message (repeat)")
 			fs.StringVar(&f.file, "input-file", "", "file to send as one message")
 			fs.Var(&f.encoding, "encoding", input.EncodingUsage)
@@ -79,7 +81,16 @@ func messageSend(ctx context.Context, e *env, f *sendFlags, args []string) error
 	if err != nil {
 		return err
 	}
-	return e.inTopic(ctx, args, func(_ context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+	return e.inTopic(ctx, args, func(limited context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+		if f.tombstone && !f.force {
+			ref, err := c.FindTopicIn(limited, stream, topic)
+			if err == nil {
+				err = refuseTombstoneAsValue(limited, c, ref)
+			}
+			if err != nil {
+				return err
+			}
+		}
 		s := sender{e: e, client: c, stream: stream, topic: topic, to: to, headers: headers}
 		if f.tombstone && f.partition < 0 {
 			err := s.deleteKey(ctx)

@@ -77,16 +77,3 @@ func (f *topicCreation) declare(ctx context.Context, e *env, c *client.Client, n
 	}
 	return nil
 }
-
-func alterConfigs(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier, configs map[string]*string) error {
-	ref, err := c.FindTopicIn(ctx, stream, topic)
-	if err == nil {
-		err = c.Admin().AlterConfigs(ctx, ref.Name, configs)
-	}
-	if err != nil {
-		return err
-	}
-	warnOfConfigsWithoutEffect(e, configs)
-	warnOfHolders(ctx, e, c, stream, topic, changedLimits{age: configs[schema.ConfigRetentionMs] != nil, size: configs[schema.ConfigRetentionBytes] != nil})
-	return nil
-}

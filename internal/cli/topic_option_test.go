@@ -98,7 +98,7 @@ func TestCompactionOptions(t *testing.T) {
 		"create orders t 1 --set compaction_min_lag=1h":                                                   "only with compaction=true",
 		"create orders t 1 --set compaction=true --set segment_age=1h --set compaction_max_lag=5":         "compaction_max_lag=5: want a time",
 		"create orders t 1 --set compaction=true --set compaction_min_lag=1h --set compaction_max_lag=1s": "compaction_min_lag is above",
-		"update orders table table --set compaction_min_lag=3h":                                           "is not above its compaction_max_lag",
+		"update orders table table --set compaction_min_lag=3h":                                           "compaction_min_lag is above compaction_max_lag",
 	} {
 		if r := run(strings.Fields("topic "+line), environ, ""); r.status == 0 || !strings.Contains(r.stderr, want) {
 			t.Errorf("%s: status %d, %s", line, r.status, r.stderr)

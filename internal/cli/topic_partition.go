@@ -18,7 +18,7 @@ func partitionCommand() *command {
 		use: "partition", short: "Partitions of a topic", connects: true,
 		long: "Partitions of a topic.\n\n" + identifierHelp,
 		subs: []*command{
-			{use: "create STREAM TOPIC COUNT", short: "Add partitions to a topic", args: exactly(3), connects: true, run: partitionCreate},
+			destructive(&command{use: "create STREAM TOPIC COUNT", short: "Add partitions to a topic", args: exactly(3)}, partitionCreate),
 			destructive(&command{
 				use: "delete STREAM TOPIC COUNT", short: "Delete the last partitions of a topic", args: exactly(3),
 				long: "Delete the last partitions of a topic, with their messages. COUNT is how many, not which:\nof partitions 0 to 4, 3 deletes 2, 3 and 4.",
@@ -136,19 +136,7 @@ func printFirstPartitions(ctx context.Context, e *env, c *client.Client, stream 
 
 const keysMove = "Many keys now go to another partition than their earlier messages."
 
-// growTopic adds partitions until a topic has as many as wanted.
-func growTopic(ctx context.Context, e *env, c *client.Client, stream galgo.Identifier, t client.Topic, wanted uint32) error {
-	if wanted <= t.PartitionsCount {
-		return nil
-	}
-	if err := addPartitions(ctx, c, stream, galgo.NumericID(t.ID), wanted-t.PartitionsCount); err != nil {
-		return err
-	}
-	e.say("The topic has %d partitions. %s", wanted, keysMove)
-	return nil
-}
-
-func partitionCreate(ctx context.Context, e *env, args []string) error {
+func partitionCreate(ctx context.Context, e *env, yes bool, args []string) error {
 	n, err := parseUint32("COUNT", args[2])
 	if err != nil {
 		return err
@@ -157,8 +145,21 @@ func partitionCreate(ctx context.Context, e *env, args []string) error {
 	if n > 0 {
 		done += "\n" + keysMove
 	}
-	return e.onTopic(ctx, args, done, func(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
-		return addPartitions(ctx, c, stream, topic, n)
+	return e.inTopic(ctx, args, func(limited context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+		if err := checkOrderedQueues(limited, c, stream, topic); err != nil {
+			return err
+		}
+		// Partitions that share a limit of the size each keep less. Any refusal is left to the change itself.
+		ref, _ := c.FindTopicIn(limited, stream, topic)
+		change := topicChange{e: e, c: c, topic: ref, TopicChange: client.TopicChange{Partitions: ref.Partitions + n}}
+		effect, _ := c.Admin().PreviewTopicChange(limited, ref.Name, change.TopicChange)
+		return change.confirm(ctx, limited, yes, effect, func(ctx context.Context) error {
+			err := c.CreatePartitions(ctx, stream, topic, n)
+			if err == nil {
+				e.say(done, argumentFor(topic), argumentFor(stream))
+			}
+			return err
+		})
 	})
 }
 

@@ -23,8 +23,8 @@ func warnOfCompaction(e *env, q *client.QueueInfo) {
 	}
 }
 
-// addPartitions refuses while a new message of a key could overtake those that an ordered queue has in another partition.
-func addPartitions(ctx context.Context, c *client.Client, stream, topic galgo.Identifier, added uint32) error {
+// checkOrderedQueues refuses more partitions while a new message of a key could overtake those that an ordered queue has in another partition.
+func checkOrderedQueues(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 	all, err := queuesOfTopic(ctx, c, stream, topic)
 	if code, _ := galgo.CodeOf(err); code.Retriable() { // After other errors the server has no queues, or will refuse too.
 		return err
@@ -35,5 +35,5 @@ func addPartitions(ctx context.Context, c *client.Client, stream, topic galgo.Id
 			return withHint(err, "Stop the producers, and let it finish them or cancel them first. One partition serves any number of workers.")
 		}
 	}
-	return c.CreatePartitions(ctx, stream, topic, added)
+	return nil
 }

@@ -32,9 +32,9 @@ func TestLocalRetentionInBothSpellings(t *testing.T) {
 	if got := run([]string{"cluster", "status"}, r.environ, ""); !strings.Contains(got.stderr, "galgo backup copy") {
 		t.Errorf("the status says %s", got.stderr)
 	}
-	r.expect("topic update shop.table --local-retention 1d", ExitError, "not compacted")
+	r.expect("topic update shop.table --local-retention 1d", ExitError, "compacted topic cannot have local_retention")
 	for flags, why := range map[string]string{
-		"--compact":                    "--local-retention off first",
+		"--compact":                    "compacted topic cannot have local_retention",
 		"--set cleanup.policy=compact": "compacted topic cannot have local_retention",
 		"--set retention.ms=1999":      "exceeds retention.ms",
 		"--set retention.bytes=9999999 --set local.retention.bytes=-1":              "exceeds retention.bytes",

@@ -13,16 +13,21 @@ import (
 
 type topicUpdate struct {
 	topicSettings
-	partitions string
-	deleted    []string
+	partitions  string
+	deleted     []string
+	yes, dryRun bool
 }
 
 func topicUpdateCommand() *command {
 	var f topicUpdate
 	return &command{
 		use: "update STREAM TOPIC [NAME [COMPRESSION] [EXPIRY...]]", aliases: []string{"alter-config"},
-		short:    "Change the options of a topic, or rename it",
-		long:     "Set the given options of a topic, and with NAME rename it within its stream. Other options do not change.",
+		short: "Change the options of a topic, or rename it",
+		long: `Set the given options of a topic, and with NAME rename it within its stream.
+Other options do not change. All of it is changed, or nothing.
+
+If the change deletes stored messages, the command says how many, and asks at a
+terminal. An age that deletes any needs its unit, as in 30d.`,
 		example:  "  galgo topic update shop.orders --retention 30d\n  galgo topic update shop.orders shop.sales",
 		args:     atLeast(2),
 		connects: true,
@@ -30,6 +35,8 @@ func topicUpdateCommand() *command {
 			f.register(fs)
 			fs.StringVar(&f.partitions, "partitions", "", "add partitions until the topic has this many")
 			fs.StringSliceVar(&f.deleted, "delete-config", nil, "return this config of Kafka to its default (repeat)")
+			fs.BoolVar(&f.dryRun, "dry-run", false, "check the change and say what it would delete, but change nothing")
+			registerYes(fs, &f.yes)
 		},
 		run: f.run,
 	}
@@ -48,52 +55,33 @@ func (f *topicUpdate) run(ctx context.Context, e *env, args []string) error {
 	if err != nil {
 		return err
 	}
-	updates, grows := name != "" || len(options) > 0, f.partitions != ""
 	configs, err := f.configs(f.deleted)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case len(configs) > 0 && len(options) > 0:
-		return usagef("Kafka's configs and galgo's options cannot change in one step: run the command for each kind")
-	case !updates && !grows && len(configs) == 0:
+	}
+	if name == "" && len(options) == 0 && f.partitions == "" && len(configs) == 0 {
 		return usagef("nothing to change: give an option such as --retention, or a new NAME")
 	}
-	return e.onTopic(ctx, args, "Topic %s of stream %s is updated.", func(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
-		var d client.TopicDetails
-		if updates && name == "" || grows {
-			if d, err = c.Topic(ctx, stream, topic); err != nil {
-				return err
+	return e.inTopic(ctx, args, func(limited context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+		ref, err := c.FindTopicIn(limited, stream, topic)
+		if err != nil {
+			return err
+		}
+		if f.partitions != "" && partitions < ref.Partitions {
+			return usagef("--partitions %d: the topic has %d; galgo partition delete removes partitions, with their messages", partitions, ref.Partitions)
+		}
+		change := topicChange{e: e, c: c, topic: ref, TopicChange: client.TopicChange{Options: options, Configs: configs, Name: name, Partitions: partitions}}
+		if f.dryRun {
+			return change.preview(limited)
+		}
+		return change.confirmAndMake(ctx, limited, f.yes, func(ctx context.Context) {
+			change.warn(ctx)
+			if partitions > ref.Partitions {
+				e.say("The topic has %d partitions. %s", partitions, keysMove)
 			}
-		}
-		if grows && partitions < d.PartitionsCount {
-			return usagef("--partitions %d: the topic has %d; galgo partition delete removes partitions, with their messages", partitions, d.PartitionsCount)
-		}
-		if len(configs) > 0 {
-			if err := alterConfigs(ctx, e, c, stream, topic, configs); err != nil {
-				return err
-			}
-		}
-		if updates {
-			if err := updateTopic(ctx, e, c, stream, topic, orElse(name, d.Name), options); err != nil {
-				return err
-			}
-		}
-		if name == "" {
-			all, _ := queuesOfTopic(ctx, c, stream, topic) // The update has succeeded in any case.
-			for _, q := range all {
-				warnOfCompaction(e, &q)
-			}
-		}
-		return growTopic(ctx, e, c, stream, d.Topic, partitions)
+			e.say("Topic %s of stream %s is updated.", argumentFor(topic), argumentFor(stream))
+		})
 	})
-}
-
-func updateTopic(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier, name string, options []galgo.Header) error {
-	err := c.UpdateTopic(ctx, stream, topic, name, options...)
-	if err == nil {
-		warnOfKeptMessages(ctx, e, c, stream, galgo.NamedID(name), options)
-	}
-	return explainTier(ctx, c, explainOptions(err, options, schema.CheckTopicUpdate))
 }
 
 // newTopicName returns the argument NAME of topic update, or "". After a full name it may be a full name too.

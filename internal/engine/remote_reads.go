@@ -117,6 +117,10 @@ func (l *Locator) catchUpPurges(done func()) {
 // only planned, in r.Plan. done runs on the event loop.
 func (l *Locator) Serve(r backend.Read, done func(backend.ReadResult)) {
 	l.engine.onData(r.Group, func(d *data.Shard) {
+		if r.What == backend.ReadForecast {
+			l.serveForecast(d, &r, done)
+			return
+		}
 		if r.Suspect == nil || !l.Serves(r.Group) {
 			done(l.serve(d, &r, false))
 			return

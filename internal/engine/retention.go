@@ -92,28 +92,33 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 	view := e.View()
 	// Options from metadata that may be corrupt must not delete anything.
 	if p, ok := view.PartitionOf(uint64(id)); ok && e.meta.Sound() {
-		t, ok := view.TopicOf(p)
-		if ok && e.retention.enabled && !view.IsRetentionPaused(t) {
-			r = topicRetention(t, e.retention.hold)
-			addCompaction(&r, cmp.Or(e.retention.configs, t.Options.Configs), t.Options.SegmentSize)
-		} else if ok && !view.IsRestoring(t) {
-			r.RollBytes = configuredRollBytes(&t.Options) // Sealing deletes nothing.
+		if t, ok := view.TopicOf(p); ok {
+			r = e.ruleOf(view, p, t, e.retention.enabled && !view.IsRetentionPaused(t))
 		}
-		if ok {
-			addTier(&r, &t.Options)
-		}
-		if ok && view.Queues().Len() > 0 {
-			r.Queues = topicQueues{e, t.Stream, t.ID}
-		}
-		r.Mirrored = view.IsMirroredGroup(p.Group)
-		r.Point.Stable, r.Point.Next, r.Point.Kept = view.KeptPoint(p.Group)
-		r.GroupsExpire = ok && !t.IdleGroupsHold()
 	}
 	// The clocks are set even if no limit applies, because each pass records the uptime at which new
 	// messages were first seen. With 0 they would count as old as the process, and expire in the next pass.
 	if pass != nil {
 		r.Now, r.Uptime = pass.Now, pass.Uptime()
 	}
+	return r
+}
+
+// ruleOf returns the rule of a partition in a topic, without the clocks. Unless retention runs, it deletes nothing.
+func (e *Engine) ruleOf(view *metadata.View, p *metadata.Partition, t *metadata.Topic, runs bool) (r partition.Retention) {
+	if runs {
+		r = topicRetention(t, e.retention.hold)
+		addCompaction(&r, cmp.Or(e.retention.configs, t.Options.Configs), t.Options.SegmentSize)
+	} else if !view.IsRestoring(t) {
+		r.RollBytes = configuredRollBytes(&t.Options) // Sealing deletes nothing.
+	}
+	addTier(&r, &t.Options)
+	if view.Queues().Len() > 0 {
+		r.Queues = topicQueues{e, t.Stream, t.ID}
+	}
+	r.Mirrored = view.IsMirroredGroup(p.Group)
+	r.Point.Stable, r.Point.Next, r.Point.Kept = view.KeptPoint(p.Group)
+	r.GroupsExpire = !t.IdleGroupsHold()
 	return r
 }
 

@@ -74,7 +74,7 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	case schema.OperationCreateConfiguredTopic:
 		return admitted(op, body, decodeNewTopic, canonical[newTopic])
 	case schema.OperationAlterTopic:
-		return admitted(op, body, decodeTopicAlteration, canonical[TopicAlteration])
+		return admitted(op, body, DecodeTopicAlteration, canonical[TopicAlteration])
 	case schema.OperationAlterConfigs:
 		return admitted(op, body, decodeConfigChange, canonical[ConfigChange])
 	case schema.OperationAlterSubject:

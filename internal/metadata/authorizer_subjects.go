@@ -102,7 +102,11 @@ func (a authorizer) CheckSubjectChange(who schema.Actor, change subjects.Change)
 	case name.Subject == "" && shared:
 		return nil
 	}
-	return a.CheckSubject(who, op, name)
+	err := a.CheckSubject(who, op, name)
+	if d, deletes := change.(*subjects.Deletion); deletes && err == nil {
+		return a.s.checkSchemaProtection(d)
+	}
+	return err
 }
 
 // reachesSubjectsOf reports whether an ACL on subjects may match one of a topic, in any context. An empty topic means any

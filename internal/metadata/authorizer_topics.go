@@ -160,13 +160,17 @@ func (a authorizer) mayRaiseReplicas(user uint32, c *TopicAlteration) bool {
 // allowsByName is Allows for the full name of a topic, which need not exist.
 func (a authorizer) allowsByName(who schema.Actor, rule Rule, name string) bool {
 	stream, topic, _ := topicname.Split(name)
-	t, code := a.s.catalog.topic(galgo.NamedID(stream), galgo.NamedID(topic))
-	if id, ok := topicname.IDIn(name); ok {
-		streamID, topicID := topicname.Numbers(id)
-		t, code = a.s.catalog.topic(galgo.NumericID(streamID), galgo.NumericID(topicID))
-	}
-	if code == galgo.CodeOK {
+	if t, code := a.s.catalog.topicByFullName(name); code == galgo.CodeOK {
 		return a.Allows(who, rule, t.Stream, t.ID)
 	}
 	return a.WouldAllow(who, rule, stream, topic)
+}
+
+func (c *catalog) topicByFullName(name string) (*Topic, galgo.Code) {
+	if id, ok := topicname.IDIn(name); ok {
+		stream, topic := topicname.Numbers(id)
+		return c.topic(galgo.NumericID(stream), galgo.NumericID(topic))
+	}
+	stream, topic, _ := topicname.Split(name)
+	return c.topic(galgo.NamedID(stream), galgo.NamedID(topic))
 }

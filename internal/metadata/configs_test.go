@@ -30,7 +30,7 @@ func FuzzRequestedNodes(f *testing.F) {
 		f.Fatalf("the format has changed: %q", b)
 	}
 	f.Add(a.Append(nil))
-	f.Fuzz(func(t *testing.T, body []byte) { encodesBack(t, body, decodeTopicAlteration) })
+	f.Fuzz(func(t *testing.T, body []byte) { encodesBack(t, body, DecodeTopicAlteration) })
 }
 
 func TestConfigsNeedLevel5AndSurviveASnapshot(t *testing.T) {

@@ -1,6 +1,8 @@
 package metadata
 
 import (
+	"cmp"
+
 	"galgo"
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/schema"
@@ -37,7 +39,7 @@ func (m *Machine) createConfiguredTopic(c call, req newTopic) result {
 // Otherwise it fails with a retriable code.
 //
 //	off  size  field
-//	  0     1  version     1
+//	  0     1  version     1, or from level 7 on 2 with a name
 //	  1     4  stream
 //	  5     4  topic
 //	  9     8  created at
@@ -45,6 +47,7 @@ func (m *Machine) createConfiguredTopic(c call, req newTopic) result {
 //	 21     4  added       0..1000, or from level 5 up to 10000
 //	 25  44+n  options     as seen, schema.TopicOptions.AppendState
 //	     44+n  options     from now on
+//	      1+n  name        from now on; only in version 2
 //	      4+n  nodes       of the added partitions, as in a new topic
 type TopicAlteration struct {
 	Stream, Topic     uint32
@@ -52,28 +55,70 @@ type TopicAlteration struct {
 	Partitions, Added uint32
 	From, To          schema.TopicOptions
 	Nodes             RequestedNodes
+	Name              string // empty keeps it
 }
+
+const renamingVersion = 2
 
 // Altered returns an alteration that is conditional on the topic's current state.
 func (t *Topic) Altered(to schema.TopicOptions, added uint32) TopicAlteration {
-	return TopicAlteration{t.Stream, t.ID, t.CreatedAt, t.Partitions, added, t.Options, to, nil}
+	return TopicAlteration{Stream: t.Stream, Topic: t.ID, CreatedAt: t.CreatedAt, Partitions: t.Partitions, Added: added, From: t.Options, To: to}
 }
+
+// NameOf returns the name that the topic has afterwards.
+func (a TopicAlteration) NameOf(t *Topic) string { return cmp.Or(a.Name, t.Name) }
 
 func (a TopicAlteration) Append(b []byte) []byte {
-	b = le.AppendUint32(le.AppendUint32(append(b, stored.BodyVersion), a.Stream), a.Topic)
+	version := uint8(stored.BodyVersion)
+	if a.Name != "" {
+		version = renamingVersion
+	}
+	b = le.AppendUint32(le.AppendUint32(append(b, version), a.Stream), a.Topic)
 	b = le.AppendUint32(le.AppendUint32(le.AppendUint64(b, a.CreatedAt), a.Partitions), a.Added)
-	return a.Nodes.append(a.To.AppendState(a.From.AppendState(b)))
+	b = a.To.AppendState(a.From.AppendState(b))
+	if a.Name != "" {
+		b = stored.AppendName(b, a.Name)
+	}
+	return a.Nodes.append(b)
 }
 
-func decodeTopicAlteration(body []byte) (TopicAlteration, error) {
+// DecodeTopicAlteration is the inverse of Append.
+func DecodeTopicAlteration(body []byte) (TopicAlteration, error) {
 	r := stored.NewReader("alter topic body", body)
-	r.Version(stored.BodyVersion)
-	a := TopicAlteration{r.Uint32(), r.Uint32(), r.Uint64(), r.Uint32(), r.Uint32(), stored.ReadTopicOptions(r), stored.ReadTopicOptions(r), nil}
+	version := r.VersionUpTo(renamingVersion)
+	a := TopicAlteration{r.Uint32(), r.Uint32(), r.Uint64(), r.Uint32(), r.Uint32(), stored.ReadTopicOptions(r), stored.ReadTopicOptions(r), nil, ""}
+	if version == renamingVersion {
+		a.Name = r.Name(1, galgo.NameMax)
+	}
 	a.Nodes = readRequestedNodes(r, a.Added)
 	return a, r.End()
 }
 
+// renameAndAlterTopic undoes the rename if the rest of the alteration is refused.
+func (m *Machine) renameAndAlterTopic(c call, a TopicAlteration) result {
+	if !m.s.level.Has(schema.WholeChanges) {
+		return rejected(galgo.CodeFeatureUnavailable)
+	}
+	stream, topic := galgo.NumericID(a.Stream), galgo.NumericID(a.Topic)
+	old, _ := m.s.catalog.topic(stream, topic)
+	registry := m.s.registry.Clone()
+	res := m.changeTopic(c, stream, topic, &a.Name, func(o schema.TopicOptions) (schema.TopicOptions, error) { return o, nil })
+	if res.code != galgo.CodeOK {
+		return res
+	}
+	a.Name = ""
+	res = m.alterTopic(c, a)
+	if res.code != galgo.CodeOK {
+		m.s.registry = registry
+		m.s.catalog.putTopic(old)
+	}
+	return res
+}
+
 func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
+	if a.Name != "" {
+		return m.renameAndAlterTopic(c, a)
+	}
 	stream, topic := galgo.NumericID(a.Stream), galgo.NumericID(a.Topic)
 	old, code := m.s.catalog.topic(stream, topic)
 	rule := RuleConfigureTopic

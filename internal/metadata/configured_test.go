@@ -41,11 +41,11 @@ func TestAlterationOfATopicAsItWasSeen(t *testing.T) {
 func FuzzTopicAlteration(f *testing.F) {
 	const options = " 010000 00040000 ffffffffffffffff ffffffffffffffff 0000004000000000 0000100000000000 00000000 "
 	const golden = "01 01000000 02000000 0300000000000000 04000000 05000000 01" + options + "02" + options + "04000000 613d620a"
-	a := TopicAlteration{1, 2, 3, 4, 5, schema.DefaultTopicOptions(), schema.DefaultTopicOptions(), nil}
+	a := TopicAlteration{1, 2, 3, 4, 5, schema.DefaultTopicOptions(), schema.DefaultTopicOptions(), nil, ""}
 	a.To.Configs = "a=b\n"
 	if got := hex.EncodeToString(a.Append(nil)); got != strings.ReplaceAll(golden, " ", "") {
 		f.Fatalf("the format has changed: %s", got)
 	}
 	f.Add(a.Append(nil))
-	f.Fuzz(func(t *testing.T, body []byte) { encodesBack(t, body, decodeTopicAlteration) })
+	f.Fuzz(func(t *testing.T, body []byte) { encodesBack(t, body, DecodeTopicAlteration) })
 }

@@ -329,7 +329,7 @@ func (m *Machine) handler(in *Input) func(call) result {
 	case schema.OperationCreateConfiguredTopic:
 		return func(c call) result { return m.createConfiguredTopic(c, decoded(in, decodeNewTopic)) }
 	case schema.OperationAlterTopic:
-		return func(c call) result { return m.alterTopic(c, decoded(in, decodeTopicAlteration)) }
+		return func(c call) result { return m.alterTopic(c, decoded(in, DecodeTopicAlteration)) }
 	case schema.OperationUpdateTopic:
 		return func(c call) result { return m.updateTopic(c, decoded(in, schema.DecodeUpdateTopicRequest)) }
 	case schema.OperationUpdateResource:

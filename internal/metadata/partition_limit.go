@@ -57,7 +57,7 @@ func (v *View) addedPartitions(op schema.Operation, body []byte) int {
 	case schema.OperationMirror:
 		return v.s.newMirroredPartitions(body).Count
 	case schema.OperationAlterTopic:
-		if req, err := decodeTopicAlteration(body); err == nil {
+		if req, err := DecodeTopicAlteration(body); err == nil {
 			return int(req.Added)
 		}
 	}

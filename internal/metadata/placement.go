@@ -143,7 +143,7 @@ func (v *View) newPartitionsOfTopic(op schema.Operation, body []byte) NewPartiti
 	case schema.OperationMirror:
 		return v.s.newMirroredPartitions(body)
 	case schema.OperationAlterTopic:
-		req, _ := decodeTopicAlteration(body)
+		req, _ := DecodeTopicAlteration(body)
 		if t, code := v.s.catalog.topic(galgo.NumericID(req.Stream), galgo.NumericID(req.Topic)); code == galgo.CodeOK && req.Added <= ConfiguredPartitionsMax {
 			return NewPartitions{t, req.To, int(req.Added), req.Nodes}
 		}

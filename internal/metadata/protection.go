@@ -1,6 +1,12 @@
 package metadata
 
-import "galgo/internal/metadata/schema"
+import (
+	"strings"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/subjects"
+)
 
 // IsProtected reports whether requests to delete the topic or its messages are refused.
 func (v *View) IsProtected(t *Topic) bool { return v.s.isProtected(t) }
@@ -10,21 +16,39 @@ func (s *state) isProtected(t *Topic) bool {
 	return s.level.Has(schema.Protection) && t.Options.Configs.Protected()
 }
 
-// BreaksProtection reports whether new options would get around the protection of a topic: a short retention is the usual way
+// KeepsLess reports whether retention or compaction may delete messages after a change that they spare before it. Protection
+// refuses those changes, and only they need a forecast.
+func (v *View) KeepsLess(a *TopicAlteration) bool {
+	return a.To.KeepsLessThan(&a.From, a.Partitions, schema.LevelKnown) || a.Added > 0 && a.Partitions > 0 && a.To.DividesSize(a.Partitions+a.Added)
+}
+
+// BreaksProtection reports whether a change would get around the protection of a topic: a short retention is the usual way
 // to purge one in Kafka.
-func (v *View) BreaksProtection(t *Topic, to *schema.TopicOptions) bool {
-	return v.s.breaksProtection(t, to)
+func (v *View) BreaksProtection(t *Topic, a *TopicAlteration) bool {
+	return v.s.isProtected(t) && a.To.Configs.Protected() && v.KeepsLess(a) || a.Added > 0 && v.s.growthBreaksProtection(t)
 }
 
 func (s *state) breaksProtection(t *Topic, to *schema.TopicOptions) bool {
-	return s.isProtected(t) && to.Configs.Protected() && to.KeepsLessThan(&t.Options, t.Partitions)
+	return s.isProtected(t) && to.Configs.Protected() && to.KeepsLessThan(&t.Options, t.Partitions, s.level)
 }
-
-// GrowthBreaksProtection reports whether more partitions would get around the protection of a topic.
-func (v *View) GrowthBreaksProtection(t *Topic) bool { return v.s.growthBreaksProtection(t) }
 
 func (s *state) growthBreaksProtection(t *Topic) bool {
 	return s.isProtected(t) && t.Partitions > 0 && t.Options.DividesSize(t.Partitions)
+}
+
+// checkSchemaProtection returns a *subjects.Error if a deletion would leave the messages of a protected topic undecodable.
+func (s *state) checkSchemaProtection(d *subjects.Deletion) error {
+	n := d.Name
+	for more := true; more; {
+		n.Subject, more = strings.CutSuffix(n.Subject, subjects.StandInSuffix)
+	}
+	name, _ := n.Topic()
+	t, code := s.catalog.topicByFullName(name)
+	if !d.Permanent || code != galgo.CodeOK || !s.isProtected(t) || !s.level.Has(schema.WholeProtection) {
+		return nil
+	}
+	return subjects.Errorf(subjects.NotPermitted, "%s is not deleted permanently, because the messages of the protected topic %q need it; "+
+		"if they are meant to go, first run galgo topic update %[2]s --set protected=false", d.Name.Describe(), name)
 }
 
 func (s *state) hasProtectedTopic(stream *Stream) bool {

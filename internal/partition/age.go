@@ -38,8 +38,12 @@ func (m *Machine) Recovered() {
 // in every retention pass, on backups too, because any of them may become the primary.
 func (m *Machine) Observe(uptime uint64) {
 	m.cleaned.observe(uptime)
-	for i := len(m.log.ages) - 1; i >= 0; i-- {
-		a, size := &m.log.ages[i], m.log.store.At(i).Size
+	m.log.observe(uptime)
+}
+
+func (l *messageLog) observe(uptime uint64) {
+	for i := len(l.ages) - 1; i >= 0; i-- {
+		a, size := &l.ages[i], l.store.At(i).Size
 		if a.size == size {
 			return // older segments have not grown either
 		}

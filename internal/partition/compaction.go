@@ -241,7 +241,7 @@ func (l *messageLog) dirtyEnd(first int, stable uint64, r Retention) (end int, d
 	rule, dirty, messages := r.Compaction, uint64(0), uint64(0)
 	for end = first; end < l.store.Len() && messages < dirtyMessagesMax; end++ {
 		s := l.at(end)
-		if !s.Sealed || s.Last >= stable || rule.MinLag > 0 && !s.expired(after(rule.MinLag)) {
+		if !s.Sealed || s.Last >= stable || !s.isPastMinLag(r) {
 			break
 		}
 		dirty, messages = dirty+s.Size, messages+s.Messages()
@@ -251,6 +251,11 @@ func (l *messageLog) dirtyEnd(first int, stable uint64, r Retention) (end int, d
 	}
 	enough := messages >= dirtyMessagesMax || float64(dirty) >= rule.DirtyRatio*float64(dirty+l.bytesBefore(first))
 	return end, enough || l.at(first).mayHaveExpired(after(rule.MaxLag))
+}
+
+func (s agedSegment) isPastMinLag(r Retention) bool {
+	r.Expiry = r.Compaction.MinLag
+	return r.Expiry == 0 || s.expired(r)
 }
 
 // bytesBefore returns the size of the first n segments.

@@ -1,6 +1,10 @@
 package adminapi
 
-import "galgo"
+import (
+	"fmt"
+
+	"galgo"
+)
 
 // These calls do what requests of Kafka's protocol do.
 var (
@@ -9,6 +13,12 @@ var (
 	TrimPartition = define[Trim, uint64](Call{Command: 9102, Name: "partition.trim", NoRetry: true})
 	CommitStart   = define[GroupStart, None](Call{Command: 9103, Name: "consumer_group.commit_start"})
 	SkipLost      = define[LostSegment, SkippedOffsets](Call{Command: 9104, Name: "partition.skip_lost", NoRetry: true})
+)
+
+// ChangeTopic makes all of a change or nothing, and PreviewTopicChange makes the same checks and says what it would delete.
+var (
+	ChangeTopic        = define[TopicChange, None](Call{Command: 9155, Name: "topic.change", Body: BodyConfigs})
+	PreviewTopicChange = define[TopicChange, TopicChangeEffect](Call{Command: 9156, Name: "topic.preview_change", Body: BodyConfigs})
 )
 
 // ListKeepingUnread returns the full names of the topics whose retention keeps unread messages.
@@ -27,6 +37,39 @@ type TopicDeclaration struct {
 type ConfigsAlteration struct {
 	Configs map[string]*string `json:"configs"`
 	Topic   string             `json:"topic"`
+}
+
+// TopicChange is a change of the topic with a full name. Zero values change nothing.
+type TopicChange struct {
+	Configs    map[string]*string `json:"configs"`
+	Options    []byte             `json:"options"`    // a codec.Options
+	Name       string             `json:"name"`       // the new one, within the stream
+	Partitions uint32             `json:"partitions"` // afterwards
+	Topic      string             `json:"topic"`
+}
+
+// TopicChangeEffect says what a change of a topic would delete.
+//
+//client:copy
+type TopicChangeEffect struct {
+	// KeepsLess means that the topic may lose messages that it keeps now, at once or later. A protected topic refuses that.
+	KeepsLess bool   `json:"keeps_less"`
+	Stored    uint64 `json:"message_count"`
+	// Deleted counts the stored messages that the limits would delete within a minute, and that compaction would remove.
+	Deleted      uint64 `json:"deleted_messages"`
+	ByCompaction uint64 `json:"compacted_messages"` // the part of Deleted that goes when its segments are sealed and compacted
+	AtMost       bool   `json:"deleted_at_most"`    // Deleted is an upper bound
+}
+
+// Describe returns words such as "91 of 101 stored messages".
+func (e TopicChangeEffect) Describe() string {
+	switch {
+	case e.AtMost && e.Deleted == 0:
+		return "messages that cannot be counted now"
+	case e.AtMost:
+		return fmt.Sprintf("up to %d of %d stored messages", e.Deleted, e.Stored)
+	}
+	return fmt.Sprintf("%d of %d stored messages", e.Deleted, e.Stored)
 }
 
 // Trim deletes the messages of a partition before an offset, or all for -1.

@@ -52,6 +52,8 @@ var handlers = []Handler{
 	withResult(adminapi.RevokeRole, Caller.revokeRole),
 
 	withoutResult(adminapi.DeclareTopic, Caller.declareTopic),
+	withoutResult(adminapi.ChangeTopic, Caller.changeTopic),
+	withResult(adminapi.PreviewTopicChange, Caller.previewTopicChange),
 	withoutResult(adminapi.AlterConfigs, Caller.alterConfigs),
 	withResult(adminapi.TrimPartition, Caller.trimPartition),
 	withResult(adminapi.SkipLost, Caller.skipLost),

@@ -11,7 +11,6 @@ import (
 	"galgo/internal/api/topicname"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
-	"galgo/internal/broker/quota"
 	"galgo/internal/broker/topics"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
@@ -50,15 +49,7 @@ func (c Caller) declareTopic(r adminapi.TopicDeclaration) error {
 		if err != nil {
 			return err
 		}
-		meter, client := e.Conn.Quotas(), quota.Client{Actor: e.Who.Actor}
-		if exceeded := meter.Check(client, policy.Mutations); exceeded != nil {
-			return galgo.Errorf(galgo.CodeError, "%v", exceeded)
-		}
-		err = e.Commit(plan)
-		if err == nil {
-			meter.Charge(client, policy.Mutations, float64(plan.Added))
-		}
-		return err
+		return commitWithinQuota(e, plan)
 	})
 }
 
@@ -74,34 +65,6 @@ func managedTopic(e topics.Editor, name, action string, needs policy.ACLOperatio
 		return t, topics.Lacking(view, e.Who.Actor, permission.ManageTopic, name)
 	}
 	return t, topics.Refusal(code, name)
-}
-
-func (c Caller) alterConfigs(r adminapi.ConfigsAlteration) error {
-	edit := func(own map[string]string) error {
-		for _, name := range slices.Sorted(maps.Keys(r.Configs)) {
-			_, err := schema.TopicConfigSpecs.Of(name) // The deletion of a mistyped name would succeed.
-			if value := r.Configs[name]; value != nil {
-				err = topics.Set(schema.TopicConfigSpecs, own, own, topics.Config{Name: name, Value: new(schema.PlainConfig(name, *value))})
-			} else {
-				delete(own, name)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	return c.editTopics(func(e topics.Editor) error {
-		t, err := managedTopic(e, r.Topic, "IncrementalAlterConfigs", policy.ACLAlterConfigs, metadata.RuleConfigureTopic)
-		if err != nil {
-			return err
-		}
-		plan, err := e.PlanConfigs(t, edit)
-		if err != nil {
-			return err
-		}
-		return e.Commit(plan)
-	})
 }
 
 // trimPartition returns the first offset that the partition has afterwards.

@@ -197,7 +197,7 @@ func (n names) of(fields schema.Body) []slog.Attr {
 	case schema.UpdateTopicRequest:
 		return append(n.topic(f.Stream, f.Topic), slog.String("new_name", f.Name), listOf("options", topicOptions(f.Options)))
 	case metadata.TopicAlteration:
-		return append(n.topic(galgo.NumericID(f.Stream), galgo.NumericID(f.Topic)), number("partitions_added", f.Added), listOf("configs", strings.Fields(string(f.To.Configs.WithoutNotes()))))
+		return append(n.topic(galgo.NumericID(f.Stream), galgo.NumericID(f.Topic)), aboutAlteration(&f)...)
 	case metadata.ConfigChange:
 		keys := map[metadata.ConfigScope]string{metadata.ConfigsOfNode: "broker", metadata.ConfigsOfGroup: "group"}
 		return []slog.Attr{slog.String(keys[f.Scope], f.Name), listOf("configs", strings.Fields(string(f.Values)))}
@@ -356,6 +356,29 @@ func topicOptions(options codec.Options) (list []string) {
 		list = append(list, key)
 	}
 	return list
+}
+
+// aboutAlteration has all configs afterwards, and the name and the options only if they change.
+func aboutAlteration(a *metadata.TopicAlteration) []slog.Attr {
+	about := []slog.Attr{number("partitions_added", a.Added), listOf("configs", strings.Fields(string(a.To.Configs.WithoutNotes())))}
+	if a.Name != "" {
+		about = append(about, slog.String("new_name", a.Name))
+	}
+	var changed codec.Options
+	for i := range schema.TopicSettings {
+		s := &schema.TopicSettings[i]
+		if s.Option == "" || s.Config != "" && a.To.Configs.Get(s.Config) != a.From.Configs.Get(s.Config) {
+			continue
+		}
+		was, _ := s.OptionIn(&a.From)
+		if is, _ := s.OptionIn(&a.To); is.String() != was.String() {
+			changed = schema.AppendOption(changed, s.Option, is)
+		}
+	}
+	if changed != nil {
+		about = append(about, listOf("options", topicOptions(changed)))
+	}
+	return about
 }
 
 // rights lists permissions as read_users, shop:poll_messages and shop/orders:send_messages.

@@ -490,6 +490,11 @@ func (n *Node) Consumers(group uint64, done func([]partition.Consumer, bool)) {
 	})
 }
 
+// Foresee cannot count, because the node has no retention.
+func (n *Node) Foresee(_ uint64, _ *metadata.TopicAlteration, _ uint64, done func(partition.Forecast, bool)) {
+	done(partition.Forecast{}, false)
+}
+
 func (n *Node) Producers(_ uint64, done func([]partition.ProducerState, bool)) { done(nil, false) }
 
 func (n *Node) Leader(_ uint64, done func(membership.NodeID, bool)) { done(0, true) }

@@ -10,8 +10,20 @@ import (
 
 // PlanConfigs plans a change of the configs of a topic that the user may configure. edit changes those that clients have set.
 func (e Editor) PlanConfigs(t broker.Entry, edit func(own map[string]string) error) (Plan, error) {
-	rules, o := RulesOf(e.Conn), &t.Topic.Options
-	configs := configsOf(o, t.Topic.Partitions)
+	to, err := e.configured(t.Topic.Options, t.Topic.Partitions, 0, edit)
+	if err != nil {
+		return Plan{}, err
+	}
+	p, err := e.planAlteration(t, t.Topic.Altered(to, 0))
+	if err == nil && p.body != nil {
+		err = e.checkTier(t.Topic, &to, t.Topic.Partitions)
+	}
+	return p, err
+}
+
+// configured returns the options of a topic after an edit of its own configs, and with some more partitions.
+func (e Editor) configured(o schema.TopicOptions, partitions, added uint32, edit func(own map[string]string) error) (schema.TopicOptions, error) {
+	rules, configs := RulesOf(e.Conn), configsOf(&o, partitions)
 	own := schema.OwnConfigs(configs)
 	err := edit(own)
 	if err == nil {
@@ -19,12 +31,12 @@ func (e Editor) PlanConfigs(t broker.Entry, edit func(own map[string]string) err
 	}
 	if err == nil {
 		configs = rules.Defaults().WithOwn(configs, own)
-		err = rules.checkGuarantees(configs, o)
+		err = rules.checkGuarantees(configs, &o)
 	}
 	if err != nil {
-		return Plan{}, err
+		return o, err
 	}
-	return e.planAlteration(t, configs, 0, nil)
+	return withConfigs(o, configs, partitions, partitions+added)
 }
 
 // Set is the usual edit of a config. It accepts the value that is stored, because an earlier release may have accepted more.
@@ -39,34 +51,35 @@ func Set(specs schema.ConfigSpecs, configs, stored map[string]string, c Config) 
 
 // PlanGrowth plans more partitions for a topic to which the user may add some.
 func (e Editor) PlanGrowth(t broker.Entry, added uint32, nodes metadata.RequestedNodes) (Plan, error) {
-	return e.planAlteration(t, configsOf(&t.Topic.Options, t.Topic.Partitions), added, nodes)
+	o, partitions := &t.Topic.Options, t.Topic.Partitions
+	to, err := withConfigs(*o, configsOf(o, partitions), partitions, partitions+added)
+	if err != nil {
+		return Plan{}, err
+	}
+	alteration := t.Topic.Altered(to, added)
+	alteration.Nodes = nodes
+	return e.planAlteration(t, alteration)
 }
 
-func (e Editor) planAlteration(entry broker.Entry, configs map[string]string, added uint32, nodes metadata.RequestedNodes) (p Plan, err error) {
+func (e Editor) planAlteration(entry broker.Entry, a metadata.TopicAlteration) (p Plan, err error) {
 	t, view := entry.Topic, e.Conn.View()
-	p.Name, p.Added = entry.FullName(), added
+	p.Name, p.Added, p.Options = entry.FullName(), a.Added, a.To
 	if view.IsRestoring(t) { // The error is final, as in the other protocols.
 		return p, galgo.Errorf(galgo.CodeError, "topic %.249q: %s: %s", p.Name, broker.RestoringReason, broker.RestoringAdvice)
 	}
-	if added > 0 && t.Options.FixedPartitions {
+	if a.Added > 0 && (a.From.FixedPartitions || a.To.FixedPartitions) {
 		return p, galgo.Errorf(galgo.CodePartitionResizeDisabled, "topic %.249q was created with %s=%s, so it cannot get more partitions",
 			p.Name, galgo.OptionPartitionResizePolicy, galgo.ResizeFixed)
 	}
-	p.Options, err = withConfigs(t.Options, configs, t.Partitions, t.Partitions+added)
-	if err != nil || added == 0 && p.Options == t.Options {
-		return p, err
+	if a.Added == 0 && a.To == a.From && a.Name == "" {
+		return p, nil
 	}
-	if added > 0 || mirrors.Overwrites(&t.Options, &p.Options) {
+	if a.Added > 0 || a.Name != "" || mirrors.Overwrites(&a.From, &a.To) {
 		err = view.MirrorRefusal(t)
 	}
-	if view.BreaksProtection(t, &p.Options) || added > 0 && view.GrowthBreaksProtection(t) {
+	if view.BreaksProtection(t, &a) {
 		err = Refusal(galgo.CodeTopicProtected, p.Name)
 	}
-	if err == nil && added == 0 {
-		err = e.checkTier(t, &p.Options, t.Partitions)
-	}
-	alteration := t.Altered(p.Options, added)
-	alteration.Nodes = nodes
-	p.operation, p.body = schema.OperationAlterTopic, alteration
+	p.operation, p.body = schema.OperationAlterTopic, a
 	return p, err
 }

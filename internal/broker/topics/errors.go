@@ -30,7 +30,7 @@ func Refusal(code galgo.Code, name string) error {
 	case galgo.CodeTooManyPartitions: // The limit of a request was checked earlier, so this is that of the cluster.
 		return galgo.Errorf(code, "topic %.249q: the cluster has reached the limit %s; delete topics, or see metadata.partitions_max", name, metadata.LimitPartitions)
 	case galgo.CodeTopicProtected:
-		return galgo.Errorf(code, "topic %.249q is protected against deletion, and against limits that keep less; %s", name, broker.ProtectedAdvice)
+		return galgo.Errorf(code, "topic %.249q is protected against deletion, and against limits that keep less; %s", name, broker.ProtectedAdviceFor(name))
 	}
 	return galgo.Errorf(code, "topic %.249q: %s", name, code.Text())
 }

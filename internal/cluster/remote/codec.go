@@ -29,6 +29,7 @@ const (
 	consumerSize = 22
 	messagesSize = 36
 	uploadSize   = 32
+	forecastSize = 17
 )
 
 // isAlone reports whether a read must have a request to itself, because it waits or has a long result.
@@ -37,7 +38,7 @@ func isAlone(what backend.ReadKind) bool { return what >= backend.ReadConsumers 
 // appendRead encodes a read. Fields that its kind does not use are 0.
 //
 //	off  size  field
-//	  0     1  kind           1 to 8, plus 128 for a poll that includes uncommitted messages
+//	  0     1  kind           1 to 9, plus 128 for a poll that includes uncommitted messages
 //	  1     1  consumer kind
 //	  2     1  strategy       of a poll
 //	  3     1  pass through   a bit for each codec that stays compressed
@@ -52,27 +53,32 @@ func isAlone(what backend.ReadKind) bool { return what >= backend.ReadConsumers 
 //	 64     8  below          of a poll of the last messages
 //	 72     4  count          of messages, at most
 //	 76     4  bytes          of batches, at most, except for the first message
+//	 80     n  change         only with kind 9: the body of an op that alters the topic
 func appendRead(b []byte, r *backend.Read) []byte {
 	b = le.AppendUint32(append(b, byte(r.What)|bit(r.Uncommitted, flagUncommitted), byte(r.Kind), byte(r.Strategy.Kind), byte(r.PassThrough)), r.Key)
 	for _, n := range [...]uint64{r.Group, r.After.Op, r.After.Generation, r.After.Deleted.Below, r.After.Deleted.Until, r.Value, r.Strategy.Value, r.Below} {
 		b = le.AppendUint64(b, n)
 	}
-	return le.AppendUint32(le.AppendUint32(b, r.Count), uint32(r.Bytes))
+	return append(le.AppendUint32(le.AppendUint32(b, r.Count), uint32(r.Bytes)), r.Change...)
 }
 
 func decodeRequest(b []byte) (reads []backend.Read, _ error) {
+	change := ""
+	if len(b) > readSize && backend.ReadKind(b[0]) == backend.ReadForecast {
+		b, change = b[:readSize], string(b[readSize:])
+	}
 	if len(b) == 0 || len(b)%readSize != 0 || len(b) > readsMax*readSize {
 		return nil, errMalformed
 	}
 	for e := range slices.Chunk(b, readSize) {
-		r := backend.Read{What: backend.ReadKind(e[0] &^ flagUncommitted)}
+		r := backend.Read{What: backend.ReadKind(e[0] &^ flagUncommitted), Change: change}
 		r.Uncommitted = e[0]&flagUncommitted != 0
 		r.Kind, r.Strategy.Kind, r.PassThrough, r.Key = galgo.ConsumerKind(e[1]), galgo.PollingKind(e[2]), compression.Codecs(e[3]), le.Uint32(e[4:])
 		for i, n := range [...]*uint64{&r.Group, &r.After.Op, &r.After.Generation, &r.After.Deleted.Below, &r.After.Deleted.Until, &r.Value, &r.Strategy.Value, &r.Below} {
 			*n = le.Uint64(e[8+8*i:])
 		}
 		r.Count, r.Bytes = le.Uint32(e[72:]), int(min(le.Uint32(e[76:]), pollBytesMax+1))
-		if r.What < backend.ReadStats || r.What > backend.ReadUploads || isAlone(r.What) && len(b) > readSize || r.Bytes > pollBytesMax ||
+		if r.What < backend.ReadStats || r.What > backend.ReadForecast || isAlone(r.What) && len(b) > readSize || r.Bytes > pollBytesMax ||
 			r.What == backend.ReadMessages && r.Bytes == 0 {
 			return nil, errMalformed
 		}
@@ -129,6 +135,7 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //	kind 6  code u32, messages u32, selected u32, first u64, last u64, earliest u64, then the batches;
 //	        code 58 means that the node is loading the first message from the object store
 //	kind 8  for each uploaded segment: base u64, next u64, newest i64, stored u64
+//	kind 9  the messages that limits would delete u64, those that compaction would u64, at most u8
 func appendResult(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [][]byte) []byte {
 	s := &r.Stats
 	sealed := s.UploadedBytes|s.BacklogBytes != 0
@@ -175,6 +182,8 @@ func appendBody(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [
 			b = le.AppendUint32(append(b, byte(c.Kind)), c.Key)
 			b = append(le.AppendUint64(le.AppendUint64(b, c.Offset), c.Held), bit(c.Abandoned, 1))
 		}
+	case what == backend.ReadForecast:
+		b = append(le.AppendUint64(le.AppendUint64(b, r.Forecast.Limited), r.Forecast.Compacted), bit(r.Forecast.AtMost, 1))
 	case what == backend.ReadUploads:
 		for _, u := range m.Uploads {
 			b = le.AppendUint64(le.AppendUint64(le.AppendUint64(le.AppendUint64(b, u.Base), u.Next), uint64(u.Newest)), u.Stored)
@@ -247,6 +256,12 @@ func decodeBody(b []byte, what backend.ReadKind, r *backend.ReadResult) (ok bool
 				Kind: galgo.ConsumerKind(b[0]), Key: le.Uint32(b[1:]), Offset: le.Uint64(b[5:]), Held: le.Uint64(b[13:]), Abandoned: b[21] == 1,
 			})
 		}
+	case what == backend.ReadForecast:
+		if len(b) != forecastSize || b[16] > 1 {
+			return false
+		}
+		r.Forecast = partition.Forecast{Limited: le.Uint64(b), Compacted: le.Uint64(b[8:]), AtMost: b[16] == 1}
+		return true
 	case what == backend.ReadUploads:
 		for m := &r.Messages; len(b) >= uploadSize && len(m.Uploads) < partition.UploadTimesMax; b = b[uploadSize:] {
 			m.Uploads = append(m.Uploads, partition.UploadTimes{Base: le.Uint64(b), Next: le.Uint64(b[8:]), Newest: int64(le.Uint64(b[16:])), Stored: le.Uint64(b[24:])})

@@ -45,7 +45,7 @@ func TestRequestsBeyondTheLimitsAreRefused(t *testing.T) {
 	for name, request := range map[string][]byte{
 		"empty":              nil,
 		"cut":                read(backend.ReadStats, 0)[1:],
-		"unknown kind":       read(backend.ReadUploads+1, 0),
+		"unknown kind":       read(backend.ReadForecast+1, 0),
 		"too many reads":     bytes.Repeat(read(backend.ReadStats, 0), readsMax+1),
 		"two polls":          bytes.Repeat(read(backend.ReadMessages, 1), 2),
 		"poll without limit": read(backend.ReadMessages, 0),
@@ -139,4 +139,17 @@ func FuzzResult(f *testing.F) {
 			t.Errorf("%x is encoded again as %x", b, again)
 		}
 	})
+}
+
+func TestAForecastCarriesItsChangeAndItsCounts(t *testing.T) {
+	want := backend.Read{What: backend.ReadForecast, PollRequest: backend.PollRequest{Group: 9}, Value: 7, Change: "the body of an op"}
+	reads, err := decodeRequest(appendRead(nil, &want))
+	if err != nil || len(reads) != 1 || reads[0] != want {
+		t.Errorf("got %+v, %v, want %+v", reads, err, want)
+	}
+	sent := backend.ReadResult{Outcome: backend.ReadServed, Forecast: partition.Forecast{Limited: 1, Compacted: 2, AtMost: true}}
+	got, _, err := cutResult(appendResult(nil, want.What, &sent, nil), want.What)
+	if err != nil || got.Forecast != sent.Forecast {
+		t.Errorf("got %+v, %v, want %+v", got.Forecast, err, sent.Forecast)
+	}
 }

@@ -54,10 +54,12 @@ var (
 	Superseding    = since(Level6, "the removal of a deleted version whose schema is registered again")
 	QueueControls  = since(Level6, "order by key, a pause, an age of dead letters, or cancelling or hurrying a message in a queue")
 
-	ExplicitRules = since(Level7, "a setting in place of a rule that depended on the age of a topic or cluster")
-	UniformRules  = since(Level7, "the same rules for all topics, users and tokens")
-	GroupCreators = since(Level7, "the creator of a consumer group, who alone among its readers may delete it")
-	StreamsByACL  = since(Level7, "managing streams and the credentials of all users by ACLs")
+	ExplicitRules   = since(Level7, "a setting in place of a rule that depended on the age of a topic or cluster")
+	UniformRules    = since(Level7, "the same rules for all topics, users and tokens")
+	GroupCreators   = since(Level7, "the creator of a consumer group, who alone among its readers may delete it")
+	WholeChanges    = since(Level7, "a new name together with configs or partitions")
+	WholeProtection = since(Level7, "the protection of a topic's schemas and rules of compaction")
+	StreamsByACL    = since(Level7, "managing streams and the credentials of all users by ACLs")
 )
 
 // operationNeeds has the operations that the level above LevelServed adds.

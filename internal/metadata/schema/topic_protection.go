@@ -1,7 +1,9 @@
 package schema
 
 import (
+	"cmp"
 	"maps"
+	"strconv"
 
 	"galgo"
 )
@@ -13,14 +15,32 @@ const noteProtected = notePrefix + "protected"
 // Protected reports whether the topic has galgo.OptionProtected.
 func (k TopicConfigs) Protected() bool { return k.Get(noteProtected) != "" }
 
-// KeepsLessThan reports whether retention or compaction may delete messages that they spare under earlier options.
-func (o *TopicOptions) KeepsLessThan(old *TopicOptions, partitions uint32) bool {
+// KeepsLessThan reports whether retention or compaction may delete messages that they spare under earlier options, as far as
+// a level knows.
+func (o *TopicOptions) KeepsLessThan(old *TopicOptions, partitions uint32, level Level) bool {
 	isLower := func(limit, was uint64) bool { return limit-1 < was-1 && limit != galgo.Never } // 0 means no limit too.
+	if level.Has(WholeProtection) && (o.Configs.CompactsMoreThan(old.Configs) || isLower(o.MaxTopicSize, galgo.Never) && o.Configs.isLower(ConfigSegmentBytes, old.Configs)) {
+		return true
+	}
 	age, size := o.careForUnread(partitions)
 	oldAge, oldSize := old.careForUnread(partitions)
 	return isLower(o.MessageExpiry, old.MessageExpiry) || isLower(o.MaxTopicSize, old.MaxTopicSize) ||
 		o.Configs.Compacted() && !old.Configs.Compacted() || age < oldAge || size < oldSize ||
 		old.Configs.IdleGroupsHold() && !o.Configs.IdleGroupsHold()
+}
+
+// CompactsMoreThan reports whether compaction may remove messages that it spares under earlier configs, or remove them sooner.
+func (k TopicConfigs) CompactsMoreThan(old TopicConfigs) bool {
+	is, compacts := k.CompactionRules()
+	was, compacted := old.CompactionRules()
+	return compacts && (!compacted || is.MinLag < was.MinLag || is.TombstoneRetention < was.TombstoneRetention || is.MaxLag < was.MaxLag ||
+		is.DirtyRatio < was.DirtyRatio || k.isLower(ConfigSegmentMs, old) || k.isLower(ConfigSegmentBytes, old))
+}
+
+// isLower compares a numeric config, or its default, with an earlier one.
+func (k TopicConfigs) isLower(name string, old TopicConfigs) bool {
+	otherwise := NewTopicConfigs(map[string]string{name: cmp.Or(SettingOf(name).Default, strconv.Itoa(galgo.SegmentSizeDefault))})
+	return (k + otherwise).Scaled(name, 1) < (old + otherwise).Scaled(name, 1) // The first line of a name counts.
 }
 
 // careForUnread ranks how surely each limit spares unread messages. The middle rank depends on a setting of the nodes, which the

@@ -200,3 +200,6 @@ func (m *Marker) Close() error {
 
 // Bytes returns the stored bytes that were read.
 func (m *Marker) Bytes() uint64 { return m.reader.bytes }
+
+// Obsolete returns the number of messages that are marked.
+func (m *Marker) Obsolete() uint64 { return uint64(m.obsolete.count(0, uint32(m.work.Messages()))) }

@@ -59,6 +59,9 @@ func (r *reader) step(from Source, visit func(b batch.Batch, number uint32) erro
 	}
 	s, plain := &r.left[0], 0
 	for b := range batch.All(c.Batches) {
+		if !s.Sealed && r.at.Pos >= s.Size { // A forecast reads the active segment too, which may have grown.
+			break
+		}
 		next, pos := uint64(r.number)+uint64(b.Messages()), r.at.Pos+uint64(len(b))
 		if next > uint64(s.end) || pos >= s.Size && next < uint64(s.end) {
 			return fmt.Errorf("the segment at offset %d does not have the %d messages that the checkpoint says", s.Base, s.Messages())

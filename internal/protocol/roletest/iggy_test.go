@@ -417,6 +417,8 @@ func adminCallsOnTopics() []adminCall {
 	return []adminCall{
 		{"topic.declare", `{"topic":"shop.new","partitions":1,"replication_factor":-1}`, changes},
 		{"topic.alter_configs", topic + `,"configs":{"retention.ms":"3600000"}}`, changes},
+		{"topic.change", topic + `,"configs":{"retention.ms":"2h"}}`, changes},
+		{"topic.preview_change", topic + `,"configs":{"retention.ms":"3h"}}`, harmless},
 		{"topic.keeping_unread", "{}", harmless},
 		{"partition.trim", topic + `,"before":2}`, changes},
 		{"partition.skip_lost", topic + "}", ends("has uploads")},

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 
@@ -27,6 +28,7 @@ type cleaner struct {
 
 	short, long cleanerLane
 	stopped     bool
+	forecasts   int // that are reading
 	stats       shard.CleanerStats
 }
 
@@ -241,6 +243,14 @@ func (c *cleaner) ended(p *cleaning, err error) {
 		c.dropReplacement(g)
 	}
 	c.leave(p.lane)
+}
+
+// shortPassConfig returns the resources of a short pass, with a new salt.
+func (c *cleaner) shortPassConfig() compaction.Config {
+	cfg := compaction.Config{Memory: c.cfg.CleanerMemory / shortPassMemoryDivisor, Disk: c.cfg.Disk, CheckSpace: c.checkSpace}
+	binary.LittleEndian.PutUint64(cfg.Salt[:], c.cfg.Random())
+	binary.LittleEndian.PutUint64(cfg.Salt[8:], c.cfg.Random())
+	return cfg
 }
 
 func (c *cleaner) checkSpace(n uint64) error { return c.cfg.Space.Check(space.Freeing, n) }

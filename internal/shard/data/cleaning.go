@@ -1,7 +1,6 @@
 package data
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 
@@ -179,12 +178,10 @@ func (p *cleaning) tick() {
 
 func (p *cleaning) mark() {
 	if p.marker == nil {
-		cfg := compaction.Config{Memory: p.cfg.CleanerMemory / shortPassMemoryDivisor, Disk: p.cfg.Disk, CheckSpace: p.checkSpace}
+		cfg := p.shortPassConfig()
 		if p.lane.long {
 			cfg.Memory, cfg.Spill = p.cfg.CleanerMemory, layout.ShardSpill(p.cfg.Shard)
 		}
-		binary.LittleEndian.PutUint64(cfg.Salt[:], p.cfg.Random())
-		binary.LittleEndian.PutUint64(cfg.Salt[8:], p.cfg.Random())
 		p.marker = compaction.NewMarker(p.work, cfg)
 	}
 	if at, ok := p.marker.Next(p.low()); ok {

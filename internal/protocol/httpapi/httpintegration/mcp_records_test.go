@@ -17,3 +17,11 @@ func TestMCPRecordsAreSentAndFoundByTheFullName(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestMCPRefusesATombstoneThatDeletesNothing(t *testing.T) {
+	n := furnishForMCP(apitest.Start(t), 1)
+	a, tombstone := connect(t, maySend, n), `"topic": "s.t", "messages": [{"key": "ada", "tombstone": true}]`
+	a.refused("send_messages", tombstone, "not compacted")
+	n.Do("POST /v1/topics/s.t/options", `{"options":{"compaction":"true"}}`).Want(204)
+	a.want("send_messages", tombstone)
+}

@@ -42,9 +42,9 @@ func TestKafkasConfigsAreOptions(t *testing.T) {
 	n.Do("POST "+topics, orders).Want(409, "another name")
 	n.Do("GET "+topics+"/orders", "").Want(200, `"key_hash":"kafka"`, `"message_expiry":"7d","max_topic_size":"2 GiB"`, `"name":"retention.ms","value":"604800000"`)
 	for body, cause := range map[string]string{
-		`{"options":{"retention.ms":"soon"}}`:                   "retention.ms",
-		`{"options":{"retention.hours":"default"}}`:             "Unknown topic config",
-		`{"options":{"retention.ms":"1h","compaction":"true"}}`: "in one step",
+		`{"options":{"retention.ms":"soon"}}`:                     "retention.ms",
+		`{"options":{"retention.hours":"default"}}`:               "Unknown topic config",
+		`{"options":{"retention.ms":"1h","message_expiry":"2h"}}`: "one setting",
 	} {
 		n.Do("POST "+topics+"/orders/options", body).Want(400, cause)
 	}

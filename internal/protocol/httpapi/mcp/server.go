@@ -132,6 +132,9 @@ func queryOf(arguments object) url.Values {
 }
 
 func (do api) send(ctx context.Context, path string, arguments object) (object, error) {
+	if err := do.checkTombstones(ctx, strings.TrimSuffix(path, "/messages"), arguments); err != nil {
+		return nil, err
+	}
 	key := cmp.Or(arguments.take(idempotencyKey), rand.Text())
 	if id := arguments.takeNumber(keySchemaID); id > 0 {
 		path += fmt.Sprintf("?%s=%d", keySchemaID, id)
@@ -143,6 +146,23 @@ func (do api) send(ctx context.Context, path string, arguments object) (object, 
 	}
 	response.shorten()
 	return response, nil
+}
+
+// checkTombstones refuses them where they would delete nothing, though the tool offers them for that. A user who may only send
+// cannot see the topic, and is not refused.
+func (do api) checkTombstones(ctx context.Context, topicPath string, arguments object) error {
+	type message struct{ Tombstone bool }
+	var messages []message
+	if json.Unmarshal(arguments["messages"], &messages) != nil || !slices.Contains(messages, message{Tombstone: true}) {
+		return nil
+	}
+	var retention struct{ Compaction bool }
+	topic, err := do(ctx, call{topicPath, "", ""})
+	if err != nil || json.Unmarshal(topic["retention"], &retention) != nil || retention.Compaction {
+		return nil
+	}
+	return errors.New("nothing is sent: the topic is not compacted, so a tombstone deletes no message, and its consumers would get a null value. " +
+		"Its messages go only by retention, or when a person trims or purges it")
 }
 
 // addNullValues gives the value null to the headers that have none, because the schema of a tool cannot allow null.

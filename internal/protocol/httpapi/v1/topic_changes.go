@@ -92,6 +92,7 @@ func changeableOptions() (keys []string) {
 func setTopicOptions(r *request) error {
 	var in struct {
 		Options sentOptions `json:"options"`
+		DryRun  bool        `json:"dry_run"`
 	}
 	if err := r.decode(&in); err != nil {
 		return err
@@ -108,31 +109,22 @@ func setTopicOptions(r *request) error {
 		return err
 	}
 	entries, configs := cutConfigs(entries)
-	switch {
-	case len(configs) > 0 && len(entries) > 0:
-		return httpapi.Invalid("options", "Kafka's configs and galgo's options cannot change in one step").Advise("send a request for each kind")
-	case len(configs) > 0:
-		return r.alterConfigs(e.FullName(), configs)
-	}
-	options, err := checkUpdate(e.Topic, entries, r.Conn.View().Level())
+	options, err := checkUpdate(entries)
 	if err != nil {
 		return err
 	}
-	if err := r.Server.Broker.ReplicaRules().CheckUpdate(options); err != nil {
-		return invalidOptions(err)
+	change := adminapi.TopicChange{Topic: e.FullName(), Options: options, Configs: map[string]*string{}}
+	for name, value := range configs {
+		change.Configs[name] = &value
+		if value == defaultConfig {
+			change.Configs[name] = nil
+		}
 	}
-	r.ReleaseMemory() // The change may wait for a failover.
-	_, err = r.Change(schema.OperationUpdateTopic, schema.UpdateTopicRequest{
-		Stream: galgo.NamedID(r.path.Stream), Topic: galgo.NamedID(r.path.Topic), Name: r.path.Topic, Options: options,
-	})
-	if err != nil {
-		return err
-	}
-	return r.NoContent()
+	return r.changeTopic(change, in.DryRun)
 }
 
-// checkUpdate makes the checks that the primary makes too, because the primary returns only a code, without details.
-func checkUpdate(t *metadata.Topic, entries []galgo.Header, level schema.Level) (codec.Options, error) {
+// checkUpdate refuses the options that no topic can be given.
+func checkUpdate(entries []galgo.Header) (codec.Options, error) {
 	changeable := changeableOptions()
 	for _, e := range entries {
 		if key := e.Key.String(); !slices.Contains(changeable, key) {
@@ -142,10 +134,7 @@ func checkUpdate(t *metadata.Topic, entries []galgo.Header, level schema.Level) 
 	}
 	options, err := codec.NewOptions(entries)
 	if err == nil {
-		err = schema.CheckOptionsLevel(options, level)
-	}
-	if err == nil {
-		_, err = t.Options.UpdateAtLevel(options, level)
+		err = schema.CheckTopicUpdate(options)
 	}
 	if err != nil {
 		return nil, invalidOptions(err)
@@ -155,7 +144,8 @@ func checkUpdate(t *metadata.Topic, entries []galgo.Header, level schema.Level) 
 
 func addPartitions(r *request) error {
 	var in struct {
-		Count uint32 `json:"count"`
+		Count  uint32 `json:"count"`
+		DryRun bool   `json:"dry_run"`
 	}
 	if err := r.decode(&in); err != nil {
 		return err
@@ -163,6 +153,13 @@ func addPartitions(r *request) error {
 	r.checkPartitionCount("count", in.Count)
 	if r.paramErr != nil {
 		return r.paramErr
+	}
+	if in.DryRun {
+		_, e, err := r.find()
+		if err != nil {
+			return err
+		}
+		return r.changeTopic(adminapi.TopicChange{Topic: e.FullName(), Partitions: e.Topic.Partitions + in.Count}, true)
 	}
 	_, err := r.Change(schema.OperationCreatePartitions, schema.PartitionsRequest{
 		Stream: galgo.NamedID(r.path.Stream), Topic: galgo.NamedID(r.path.Topic), Count: in.Count,

@@ -53,15 +53,15 @@ func (r *request) declareTopic(name string, t adminapi.TopicDeclaration) error {
 	return err
 }
 
-func (r *request) alterConfigs(topic string, configs map[string]string) error {
-	change := adminapi.ConfigsAlteration{Topic: topic, Configs: map[string]*string{}}
-	for name, value := range configs {
-		change.Configs[name] = &value
-		if value == defaultConfig {
-			change.Configs[name] = nil
-		}
+// changeTopic makes a change, or with dryRun says what it would delete.
+func (r *request) changeTopic(change adminapi.TopicChange, dryRun bool) error {
+	call, status := adminapi.ChangeTopic.Call, http.StatusNoContent
+	if dryRun {
+		call, status = adminapi.PreviewTopicChange.Call, http.StatusOK
 	}
-	return r.administer(r.Query, http.StatusNoContent, seeConfigs, func(c admin.Caller) (any, error) {
-		return admin.HandlerOf(adminapi.AlterConfigs.Call).Serve(c, &change)
-	})
+	err := r.administer(r.Query, status, seeConfigs, func(c admin.Caller) (any, error) { return admin.HandlerOf(call).Serve(c, &change) })
+	if e, refused := errors.AsType[*httpapi.Error](err); refused && e.Status == http.StatusBadRequest {
+		e.Field = "options"
+	}
+	return err
 }

@@ -1,0 +1,138 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"galgo"
+	"galgo/client"
+	"galgo/internal/api/adminapi"
+	"galgo/internal/metadata/schema"
+)
+
+// topicChange is a change of a topic that may delete messages.
+type topicChange struct {
+	e     *env
+	c     *client.Client
+	topic client.TopicRef
+	client.TopicChange
+	inSteps bool // The cluster is not upgraded yet, and has no op for the whole change.
+}
+
+func (t *topicChange) ids() (stream, topic galgo.Identifier) {
+	return galgo.NumericID(t.topic.StreamID), galgo.NumericID(t.topic.TopicID)
+}
+
+func (t *topicChange) added() uint32 {
+	return max(t.Partitions, t.topic.Partitions) - t.topic.Partitions
+}
+
+// check has the server check the change, and say what it would delete.
+func (t *topicChange) check(ctx context.Context) (client.TopicChangeEffect, error) {
+	if t.added() > 0 {
+		stream, topic := t.ids()
+		if err := checkOrderedQueues(ctx, t.c, stream, topic); err != nil {
+			return client.TopicChangeEffect{}, err
+		}
+	}
+	return t.c.Admin().PreviewTopicChange(ctx, t.topic.Name, t.TopicChange)
+}
+
+// explain adds what an option accepts, and the reason of a refusal that has come as a code alone.
+func (t *topicChange) explain(err error) error {
+	refusal, refused := errors.AsType[*client.Error](err)
+	cause, coded := errors.AsType[*galgo.Error](err)
+	if !refused || !coded {
+		return err
+	}
+	switch invalid := checkOptions(t.Options, schema.CheckTopicUpdate); {
+	case errors.Is(invalid, cause):
+		err = &client.Error{Call: refusal.Call, Err: galgo.Errorf(cause.Code, "")} // The explanation would repeat the server's.
+	case cause.Code == galgo.CodeInvalidOptionValue && !t.inSteps:
+		return err
+	}
+	return explainOptions(err, t.Options, schema.CheckTopicUpdate)
+}
+
+// lossOf returns what follows "deletes", or "" if no stored message goes.
+func (t *topicChange) lossOf(effect client.TopicChangeEffect) string {
+	if effect.Deleted == 0 && !effect.AtMost {
+		return ""
+	}
+	loss := adminapi.TopicChangeEffect(effect).Describe() + " of " + t.topic.Name
+	switch effect.ByCompaction {
+	case 0:
+		return loss
+	case effect.Deleted:
+		return loss + ", by compaction"
+	}
+	return fmt.Sprintf("%s, %d of them by compaction", loss, effect.ByCompaction)
+}
+
+func (t *topicChange) preview(ctx context.Context) error {
+	effect, err := t.check(ctx)
+	if err != nil {
+		return t.explain(err)
+	}
+	t.e.say("The change would delete %s. Nothing is changed.", orElse(t.lossOf(effect), "no stored message"))
+	return printIfJSON(t.e, effect)
+}
+
+// confirmAndMake calls done after the change. The contexts are those of confirmThen.
+func (t *topicChange) confirmAndMake(ctx, limited context.Context, yes bool, done func(context.Context)) error {
+	effect, err := t.check(limited)
+	code, _ := galgo.CodeOf(err)
+	t.inSteps = code == galgo.CodeInvalidCommand || code == galgo.CodeFeatureUnavailable && (t.Name != "" || len(t.Configs) == 0)
+	if err != nil && !t.inSteps {
+		return t.explain(err)
+	}
+	return t.confirm(ctx, limited, yes, effect, func(ctx context.Context) error {
+		if t.inSteps {
+			err = t.makeInSteps(ctx)
+		} else {
+			err = t.c.Admin().ChangeTopic(ctx, t.topic.Name, t.TopicChange)
+		}
+		if err == nil {
+			done(ctx)
+		}
+		return explainTier(ctx, t.c, t.explain(err))
+	})
+}
+
+// confirm is confirmThen, but asks only if stored messages would go. A script is told of them too.
+func (t *topicChange) confirm(ctx, limited context.Context, yes bool, effect client.TopicChangeEffect, change func(context.Context) error) error {
+	loss := t.lossOf(effect)
+	if loss != "" && !t.e.asks(yes) {
+		t.e.say("This deletes %s.", loss)
+	}
+	return t.e.confirmThen(ctx, limited, yes || loss == "", func(context.Context) (string, error) { return loss, nil }, change)
+}
+
+func (t *topicChange) makeInSteps(ctx context.Context) (err error) {
+	stream, topic := t.ids()
+	if len(t.Configs) > 0 {
+		err = t.c.Admin().AlterConfigs(ctx, t.topic.Name, t.Configs)
+	}
+	if err == nil && (len(t.Options) > 0 || t.Name != "") {
+		err = t.c.UpdateTopic(ctx, stream, topic, orElse(t.Name, t.topic.Topic), t.Options...)
+	}
+	if err == nil && t.added() > 0 {
+		err = t.c.CreatePartitions(ctx, stream, topic, t.added())
+	}
+	return err
+}
+
+// warn says where a change that was made has less effect than it seems, or more.
+func (t *topicChange) warn(ctx context.Context) {
+	stream, topic := t.ids()
+	warnOfConfigsWithoutEffect(t.e, t.Configs)
+	warnOfKeptMessages(ctx, t.e, t.c, stream, topic, t.Options)
+	warnOfHolders(ctx, t.e, t.c, stream, topic, changedLimits{age: t.Configs[schema.ConfigRetentionMs] != nil, size: t.Configs[schema.ConfigRetentionBytes] != nil})
+	if t.Name == "" {
+		all, _ := queuesOfTopic(ctx, t.c, stream, topic) // The change has succeeded in any case.
+		for _, q := range all {
+			warnOfCompaction(t.e, &q)
+		}
+	}
+}
