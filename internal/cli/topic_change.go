@@ -72,6 +72,9 @@ func (t *topicChange) lossOf(effect client.TopicChangeEffect) string {
 
 func (t *topicChange) preview(ctx context.Context) error {
 	effect, err := t.check(ctx)
+	if code, _ := galgo.CodeOf(err); code == galgo.CodeInvalidCommand {
+		return errors.New("the server cannot say what a change would delete, so nothing is changed; upgrade it first")
+	}
 	if err != nil {
 		return t.explain(err)
 	}
@@ -86,6 +89,11 @@ func (t *topicChange) confirmAndMake(ctx, limited context.Context, yes bool, don
 	t.inSteps = code == galgo.CodeInvalidCommand || code == galgo.CodeFeatureUnavailable && (t.Name != "" || len(t.Configs) == 0)
 	if err != nil && !t.inSteps {
 		return t.explain(err)
+	}
+	if t.inSteps && t.Name != "" { // Only the new name may have been in the way of a forecast.
+		unnamed := *t
+		unnamed.Name = ""
+		effect, _ = unnamed.check(limited)
 	}
 	return t.confirm(ctx, limited, yes, effect, func(ctx context.Context) error {
 		if t.inSteps {

@@ -207,7 +207,7 @@ test('a key is shown, and a copy keeps it', async (t) => {
 });
 
 test('a tombstone is sent, shown and copied as one', async (t) => {
-  const topic = await node.topic('s', 'deleted', 1);
+  const topic = await node.topic('s', 'deleted', 1, { compaction: 'true' });
   const tab = await visit(t, topic.address);
   await tab.click('Send…');
   await tab.field('Written as').selectOption('Tombstone');

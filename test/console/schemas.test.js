@@ -1,6 +1,7 @@
 // The pages of the schema registry, and sending by a schema.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { eventually } from './support/server.js';
 import { suite } from './support/suite.js';
 
 const { node, visit } = await suite();
@@ -142,4 +143,40 @@ test('a retry is stored once although the topic has got a schema since', async (
   await tab.click('Send');
   await tab.dialog.waitFor({ state: 'detached' });
   assert.equal((await topic.ask('GET', '/messages')).messages.length, 1);
+});
+
+test('a copy is edited decoded, goes where its key belongs, and is encoded for its topic', async (t) => {
+  const [from, typed, plain] = [await node.topic('copied', 'from', 8), await node.topic('copied', 'typed'), await node.topic('copied', 'plain')];
+  await register('copied.from-value', order());
+  await register('copied.from-key', 'string');
+  await register('copied.typed-value', { ...order(), name: 'Other' });
+  const [{ partition: home }] = (await from.send([{ text: '{"id": 0}', key: 'bob' }])).partitions;
+  const partition = (home + 1) % 8;
+  await from.send([{ text: '{"id": 1}', key: 'ada', partition }]);
+  const tab = await visit(t, from.address);
+  const copy = async (fields, form) => {
+    await tab.go(`${from.address}?message=${partition}-0`);
+    await tab.sees(`Partition ${partition}, offset 0`, tab.detail);
+    await tab.click('Send a copy…');
+    await tab.sees('version 1 of copied.from-value', tab.dialog);
+    assert.deepEqual([JSON.parse(await tab.field('Payload').inputValue()).id, await tab.field('Key').inputValue()], [1, 'ada']);
+    if (form) await tab.field('Written as').selectOption(form);
+    for (const [name, value] of Object.entries(fields)) await tab.field(name).fill(value);
+    await eventually(async () => assert.match((await tab.commands()).at(-1), new RegExp(`topics/${fields['To topic']?.split('.')[1] ?? 'from'}/`)));
+    await tab.click('Send');
+    await eventually(async () => assert.equal(await tab.dialog.count(), 0, `${await tab.dialog.getByRole('alert').allInnerTexts()}`));
+  };
+  const stored = async (topic, query = '') => (await topic.ask('GET', `/messages?decode=true${query}`)).messages;
+  const shown = (m) => `${m.decoded_key?.json ?? m.key} ${(m.decoded?.json ?? m.json).id}`;
+  await copy({});
+  await copy({ Payload: '{"id": 2}' });
+  await copy({ Key: 'bob' });
+  assert.deepEqual((await stored(from, `&partition=${partition}`)).map(shown), ['ada 1', 'ada 1', 'ada 2']);
+  assert.deepEqual((await stored(from, `&partition=${home}`)).map(shown), ['bob 0', 'bob 1']);
+  await copy({ Payload: 'id\n3\n' }, 'CSV, by the schema');
+  assert.ok((await stored(from)).map(shown).includes('ada 3'));
+  await copy({ 'To topic': 'copied.typed' });
+  await copy({ 'To topic': 'copied.plain' });
+  assert.deepEqual([...(await stored(typed)), ...(await stored(plain))].map(shown), ['ada 1', 'ada 1']);
+  assert.match((await stored(typed))[0].decoded.schema, /Other/);
 });

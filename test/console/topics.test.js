@@ -28,7 +28,6 @@ test('retention is changed and partitions are added, also by the commands that a
   await tab.click('Change…');
   assert.ok(await tab.button('Save').isDisabled());
   await tab.field('Keep messages for').fill('3 days');
-  await tab.sees('This applies to stored messages too');
   await node.shell((await tab.commands())[0]);
   await tab.sees('retention: 3 d');
   await tab.field('Keep messages for').fill('soon');
@@ -66,7 +65,6 @@ test("Kafka's configs are set and removed, also by the commands that are shown",
   await tab.dialog.getByText('More settings').click();
   await tab.field('max.message.bytes').fill('');
   await tab.field('Keep messages for').fill('1 hour');
-  await tab.sees('This applies to stored messages too');
   await node.shell((await tab.commands())[0]);
   assert.deepEqual(await configs(), ['retention.ms=3600000']);
 });
@@ -78,28 +76,15 @@ test('options and configs change together, and a protected topic is marked', asy
   await tab.click('Change…');
   await tab.field('Keep messages for').fill('1 day');
   await tab.dialog.getByText('More settings').click();
-  await tab.field('protected').fill('true');
+  await tab.field('Protected').check();
   await tab.field('compression.type').fill('lz4');
   const lines = await tab.commands();
   await tab.click('Save');
   await tab.sees('marked.DLT protected', tab.page.locator('h1'));
-  await tab.sees(/message_expiry 1 day \(deletes unread messages too\) .* cleanup.policy compact,delete .* compression.type lz4/);
+  await tab.sees(/retention.ms 1 day .* cleanup.policy compact,delete .* compression.type lz4/);
   for (const line of lines) await node.shell(line);
   await tab.go('#/streams/marked');
   await tab.sees('marked.DLT protected 1 d, compacted');
-});
-
-test('a change that fails halfway says what is saved', async (t) => {
-  const topic = await node.topic('halfway', 'orders');
-  const tab = await visit(t, `${topic.address}/details`);
-  await tab.click('Change…');
-  await tab.field('Keep messages for').fill('1 day');
-  await tab.field('Keep at most').fill('much');
-  await tab.click('Save');
-  await tab.sees(/Only the change of retention.ms is saved; for the rest, .*max_topic_size/, tab.dialog.getByRole('alert'));
-  await tab.field('Keep at most').fill('10 GiB');
-  await tab.click('Save');
-  await tab.sees('retention: 1 d or 10 GiB');
 });
 
 test('a copy of a message goes to another topic', async (t) => {

@@ -100,7 +100,7 @@ func setConfigs(configs map[string]*string) func(own map[string]string) error {
 func (e Editor) updated(o schema.TopicOptions, c Change) (schema.TopicOptions, error) {
 	for _, option := range c.Options {
 		key := option.Key.String()
-		if _, twice := c.Configs[schema.SettingOf(key).Config]; twice && key != galgo.OptionMaxTopicSize {
+		if _, twice := c.Configs[schema.SettingOf(key).Config]; twice {
 			return o, schema.InvalidConfig("%s and %s are one setting; give only one of them", key, schema.SettingOf(key).Config)
 		}
 	}

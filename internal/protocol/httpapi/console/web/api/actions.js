@@ -51,48 +51,34 @@ export const createStream = (name) => post(['streams'], { name }, galgo('stream 
 export const createGroup = (topic, name) => post([...topicPath(topic), 'groups'], { name }, galgo('group create', [...topicArgs(topic), name]));
 
 /** Without a stream, name is a full name, and the action has a prerequisite for the case that its stream is missing. */
-export function createTopic(stream, { name, partitions, expiry, size, compaction, hash }) {
-  // Kafka's age limit deletes unread messages too, which is what people expect of one. It needs a policy that deletes.
-  const policy = expiry ? { 'retention.ms': expiry, 'cleanup.policy': compaction && 'compact,delete' } : { compaction };
+export function createTopic(stream, { name, partitions, expiry, size, keepUnread, compaction, hash }) {
+  const limits = expiry ? { 'retention.ms': expiry, 'cleanup.policy': compaction && 'compact,delete' } : { compaction };
+  const policy = { ...limits, 'keep.unread': keepUnread && 'true' };
   const given = (all) => Object.fromEntries(Object.entries(all).filter(([, value]) => value));
   const options = given({ ...policy, max_topic_size: size, key_hash: hash });
   const flags = { 'max-topic-size': size, 'key-hash': hash, set: assignments(given(policy)) };
-  const command = stream
-    ? galgo('topic create', [stream, name, partitions], flags)
-    : galgo('topic create', [name], { partitions, ...flags });
+  const command = stream ? galgo('topic create', [stream, name, partitions], flags) : galgo('topic create', [name], { partitions, ...flags });
   const place = stream ? { stream: stream.name, name } : splitName(name);
   const action = post(['streams', place.stream, 'topics'], { name: place.name, partition_count: partitions, options }, command);
   return stream ? action : { ...action, prerequisite: createStream(place.stream) };
 }
 
-/**
- * The value default removes a config. The server takes options and configs in separate requests, so the action may have a sequel.
- * If that fails, effect says what the first request has done.
- */
-export function changeTopic(topic, settings) {
-  const request = (entries, args) => {
-    const set = assignments(Object.fromEntries(entries.filter(([name, value]) => !isConfig(name) || value !== 'default')));
-    const deleted = entries.filter(([name, value]) => isConfig(name) && value === 'default').map(([name]) => name);
-    const command = galgo('topic update', args, { set, 'delete-config': deleted });
-    const effect = `the change of ${entries.map(([name]) => name).join(', ')} is saved`;
-    return entries.length > 0 && { ...post([...topicPath(topic), 'options'], { options: Object.fromEntries(entries) }, command), effect };
+/** An action that may delete messages has a forecast: the request that says how many. */
+const withForecast = (action) => ({ ...action, forecast: { ...action, body: { ...action.body, dry_run: true } } });
+
+/** The value default removes a config. */
+export function changeTopic(topic, options) {
+  const isDeleted = ([name, value]) => isConfig(name) && value === 'default';
+  const all = Object.entries(options);
+  const flags = {
+    set: assignments(Object.fromEntries(all.filter((one) => !isDeleted(one)))),
+    'delete-config': all.filter(isDeleted).map(([name]) => name),
   };
-  const all = Object.entries(settings);
-  const configs = request(
-    all.filter(([name]) => isConfig(name)),
-    topicArgs(topic),
-  );
-  const options = request(
-    all.filter(([name]) => !isConfig(name)),
-    [...topicArgs(topic), topic.name],
-  );
-  // The end of compaction removes the limits that it has turned off. Otherwise keep.unread must be in place before a new limit.
-  const [first, sequel] = ('compaction' in settings ? [options, configs] : [configs, options]).filter(Boolean);
-  return { ...first, sequel };
+  return withForecast(post([...topicPath(topic), 'options'], { options }, galgo('topic update', topicArgs(topic), flags)));
 }
 
 export const addPartitions = (topic, count) =>
-  post([...topicPath(topic), 'partitions'], { count }, galgo('partition create', [...topicArgs(topic), count]));
+  withForecast(post([...topicPath(topic), 'partitions'], { count }, galgo('partition create', [...topicArgs(topic), count])));
 
 /** Moves a group in all its topics, or in one of them. */
 export function seek(group, topic, body) {
@@ -154,7 +140,7 @@ function sendCommand(topic, message) {
   const { text, base64, tombstone, key, partition } = message;
   const flags = { 'message-key': key, 'partition-id': partition, headers: headerFlags(message) };
   if (!flags.headers) return undefined;
-  if (tombstone) return galgo('message send', topicArgs(topic), { ...flags, tombstone });
+  if (tombstone) return galgo('message send', topicArgs(topic), { ...flags, tombstone, force: !topic.retention.compaction });
   if (text !== undefined && !text.includes('\0')) return galgo('message send', [...topicArgs(topic), text], flags);
   const command = galgo('message send', topicArgs(topic), { ...flags, 'input-file': '/dev/stdin' });
   return `echo ${quote(base64 ?? toBase64(fromText(text)))} | base64 -d | ${command}`;

@@ -1,6 +1,6 @@
 // @ts-check
 // The requests of the schema registry, and sends by a schema, in the form of actions.js.
-/** @import {Action, TopicName} from './types.js' */
+/** @import {Action, TopicName, TopicRow} from './types.js' */
 import { topicPath } from '../lib/address.js';
 import { galgo, quote } from '../lib/shell.js';
 import { headerFlags } from './actions.js';
@@ -12,7 +12,7 @@ import { headerFlags } from './actions.js';
 /** @typedef {Version & {schema: string, references?: Reference[], imports?: {name: string, schema: string}[]}} Schema */
 /** @typedef {{key?: Schema, value?: Schema}} TopicSchemas */
 /** @typedef {{key: string, type: string, value: string}} Header */
-/** @typedef {{text?: string, tombstone?: boolean, key?: string | null, key_base64?: string, partition?: number, headers?: Header[]}} Message */
+/** @typedef {{text?: string, base64?: string, tombstone?: boolean, key?: string | null, key_base64?: string, partition?: number, headers?: Header[]}} Message */
 
 /** @type {Action} */
 export const listSubjects = { path: ['subjects'], query: { deleted: true }, command: galgo('schema list', [], { deleted: true }) };
@@ -60,20 +60,26 @@ export const deleteSchema = (subject, version, permanent) => ({
 /** @type {(topic: TopicName) => Action} */
 export const topicSchemas = (topic) => ({ path: [...topicPath(topic), 'schemas'] });
 
-/** @type {(topic: TopicName, message: Message, flags: Record<string, string>) => string | undefined} */
+/** @type {(topic: TopicRow, message: Message, flags: Record<string, string>) => string | undefined} */
 function produce(topic, message, flags) {
   const { text = '', tombstone, key, partition } = message;
   const headers = headerFlags(message);
-  if (!headers || text.includes('\0') || (flags.format === 'lines' && text.includes('\n'))) return undefined;
-  const command = galgo('produce', [topic.full_name], { key, partition, headers, ...(tombstone ? { tombstone } : flags) });
+  if (!headers || message.base64 !== undefined || text.includes('\0') || (flags.format === 'lines' && text.includes('\n'))) return undefined;
+  const command = galgo('produce', [topic.full_name], {
+    key,
+    partition,
+    headers,
+    ...(tombstone ? { tombstone, force: !topic.retention.compaction } : flags),
+  });
   return tombstone ? command : `printf %s ${quote(text)} | ${command}`;
 }
 
-/** @type {(topic: TopicName, message: Message, options: {format: string, type: string, keyId?: number}) => Action} */
+/** @type {(topic: TopicRow, message: Message, options: {format: string, type: string, keyId?: number}) => Action} */
 export function sendBySchema(topic, message, { format, type, keyId }) {
   const command = produce(topic, message, { format, 'message-type': type });
   const query = { encode: true, message_type: type || undefined, key_schema_id: keyId };
   if (format !== 'csv') return { method: 'POST', path: [...topicPath(topic), 'messages'], query, body: { messages: [message] }, command };
+  if (message.key_base64 !== undefined) throw new Error('The rows of a table cannot get a binary key. Type a key, or send JSON.');
   return {
     method: 'POST',
     path: [...topicPath(topic), 'payloads'],

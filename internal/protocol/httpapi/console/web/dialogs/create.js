@@ -1,9 +1,9 @@
 import { createGroup, createStream, createTopic } from '../api/actions.js';
 import { go, groupPath, href, streamPath, topicPath } from '../lib/address.js';
 import { label, parseWhole } from '../lib/format.js';
-import { splitName, topicTitle } from '../lib/topic.js';
+import { keepUnreadHint, splitName, topicTitle, withUnit } from '../lib/topic.js';
 import { html } from '../lib/view.js';
-import { Field, useForm } from '../ui/controls.js';
+import { Field, Switch, useForm } from '../ui/controls.js';
 import { ActionDialog } from '../ui/dialog.js';
 
 /** Asks for a name, and opens the new thing. */
@@ -33,9 +33,22 @@ const hashes = Object.entries({ '': "Kafka's, as its Java client", iggy: "Iggy's
 
 /** Without a stream it asks for a full name. */
 export function NewTopic({ stream }) {
-  const [{ partitions, expiry, size, compaction, hash }, bind] = useForm({ partitions: '1', expiry: '', size: '', compaction: '', hash: '' });
-  const options = { expiry: expiry.trim(), size: size.trim(), compaction, hash };
-  const build = (name) => createTopic(stream, { name, partitions: parseWhole(partitions, 'a number of partitions'), ...options });
+  const [{ partitions, expiry, size, ...options }, bind] = useForm({
+    partitions: '1',
+    expiry: '',
+    size: '',
+    keepUnread: false,
+    compaction: '',
+    hash: '',
+  });
+  const build = (name) =>
+    createTopic(stream, {
+      name,
+      partitions: parseWhole(partitions, 'a number of partitions'),
+      expiry: withUnit(expiry.trim()),
+      size: size.trim(),
+      ...options,
+    });
   const pathOf = ({ name }) => topicPath(stream ? { stream: stream.name, name } : splitName(name));
   return html`
     <${Create} title=${stream ? `New topic in ${label(stream.name)}` : 'New topic'} hint=${stream ? '' : 'shop.orders'} pathOf=${pathOf} build=${build}>
@@ -45,6 +58,7 @@ export function NewTopic({ stream }) {
         <${Field} label="Keep messages for" placeholder="optional, as 7 days" ...${bind('expiry')} />
         <${Field} label="Keep at most" placeholder="optional, as 10 GiB" ...${bind('size')} />
       </div>
+      <${Switch} label="Keep unread messages" hint=${keepUnreadHint} ...${bind('keepUnread')} />
       <div class="row">
         <${Field} label="Compaction" options=${compactions} ...${bind('compaction')} />
         <${Field} label="Key hash" options=${hashes} ...${bind('hash')} />

@@ -1,11 +1,11 @@
 // Actions that cannot be undone. They name what is lost as of now, and want the name typed.
 
-import { get, purge, remove } from '../api/actions.js';
+import { get, listTopics, purge, remove } from '../api/actions.js';
 import { useData } from '../api/changes.js';
 import { go, href } from '../lib/address.js';
 import { contents, count, label } from '../lib/format.js';
 import { needed } from '../lib/roles.js';
-import { joinName } from '../lib/topic.js';
+import { joinName, liftProtection, rewordProtection, topicTitle } from '../lib/topic.js';
 import { html } from '../lib/view.js';
 import { Button } from '../ui/controls.js';
 import { ActionDialog, opens } from '../ui/dialog.js';
@@ -29,7 +29,7 @@ const stopFirst = 'Stop its consumers first: they would create the group again, 
 
 /** A member may join after the dialog has last asked. */
 const reword = (error) =>
-  error.codeName === 'group_has_members' ? { message: 'The group has members, so nothing is deleted', next: stopFirst } : error;
+  error.codeName === 'group_has_members' ? { message: 'The group has members, so nothing is deleted', next: stopFirst } : rewordProtection(error);
 
 function Destroy({ verb, kind, thing, action, loss, done }) {
   const { data = thing } = useData(get(kind, thing));
@@ -64,8 +64,11 @@ function Purge({ kind, thing }) {
 
 /** For a stream or a topic. */
 export function DestroyButtons({ kind, thing }) {
+  const ofStream = useData(kind === 'stream' ? listTopics(thing) : undefined, ['metadata']);
+  const guarded = kind === 'stream' ? !ofStream.stale && ofStream.data?.topics.find((topic) => topic.protected) : thing.protected && thing;
+  const barred = guarded ? `${label(topicTitle(guarded))} is protected. ${liftProtection}.` : undefined;
   const button = ([text, dialog]) => html`
     <${Button} class="critical toned" may=${thing.can.manage} right=${kind === 'stream' ? needed.streamAdmin : needed.topicAdmin}
-      onClick=${opens(dialog, { kind, thing })}>${text}…<//>`;
+      barred=${barred} onClick=${opens(dialog, { kind, thing })}>${text}…<//>`;
   return Object.entries({ Purge, Delete }).map(button);
 }

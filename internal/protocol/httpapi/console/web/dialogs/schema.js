@@ -4,6 +4,7 @@
 import { deleteSchema, registerSchema, setCompatibility } from '../api/schemas.js';
 import { go, href } from '../lib/address.js';
 import { count, label } from '../lib/format.js';
+import { rewordProtection } from '../lib/topic.js';
 import { html } from '../lib/view.js';
 import { Field, useForm } from '../ui/controls.js';
 import { ActionDialog } from '../ui/dialog.js';
@@ -83,5 +84,5 @@ export function DeleteSchema({ subject, version, permanent }) {
     : html`<${Notice} tone="warning" title="Stored messages stay readable">A deleted version no longer counts for compatibility or for sending.<//>`;
   return html`
     <${ActionDialog} title="Delete ${what}" verb=${permanent ? 'Delete permanently' : 'Delete'} confirm=${subject}
-      build=${() => deleteSchema(subject, version, permanent)} done=${done}>${effect}<//>`;
+      build=${() => deleteSchema(subject, version, permanent)} done=${done} reword=${rewordProtection}>${effect}<//>`;
 }

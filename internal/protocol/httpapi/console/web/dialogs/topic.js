@@ -3,85 +3,90 @@
 /** @import {Setting, Topic} from '../api/types.js' */
 import { addPartitions, changeTopic } from '../api/actions.js';
 import { count, label, parseWhole } from '../lib/format.js';
-import { isConfig, topicTitle } from '../lib/topic.js';
+import { isConfig, keepUnreadHint, rewordProtection, topicTitle, withUnit } from '../lib/topic.js';
 import { html } from '../lib/view.js';
-import { Field, useForm } from '../ui/controls.js';
+import { Field, Switch, useForm } from '../ui/controls.js';
 import { ActionDialog } from '../ui/dialog.js';
-import { Notice, tell } from '../ui/notice.js';
+import { tell } from '../ui/notice.js';
 import { compactions } from './create.js';
 
-// The fields at the top of the dialog stand for these.
-const mainSettings = ['message_expiry', 'retention.ms', 'max_topic_size', 'cleanup.policy'];
+/** @typedef {{age: string, size: string, compaction: string, keepUnread: boolean, isProtected: boolean}} MainFields */
+
+// The fields at the top of the dialog stand for these, and for the limit of size that the topic has.
+const mainSettings = ['message_expiry', 'retention.ms', 'cleanup.policy', 'keep.unread', 'protected'];
 
 /**
- * The settings for what was typed into those fields.
- * @param {Topic} topic
- * @param {Record<string, string>} changed
+ * The settings that make a topic what those fields show.
+ * @param {MainFields} before
+ * @param {MainFields} after
+ * @param {string} sizeName
  */
-function retentionChanges(topic, { age, size, compaction }) {
-  const has = (/** @type {string} */ name) => topic.settings.some((setting) => setting.name === name);
-  /** @type {Record<string, string>} */
-  const changes = {};
-  if (size !== undefined) changes.max_topic_size = size || 'unlimited';
-  if (compaction !== undefined) changes.compaction = compaction;
-  if (age === undefined) return changes;
-  // A new age limit deletes unread messages too. In a compacted topic only the option makes the policy delete as well.
-  const compacted = compaction ? compaction === 'true' : topic.retention.compaction;
-  changes[has('message_expiry') || compacted ? 'message_expiry' : 'retention.ms'] = age || 'unlimited';
-  if (compacted && age && topic.retention.message_expiry === 'unlimited' && !has('keep.unread')) changes['keep.unread'] = 'false';
-  return changes;
+function mainChanges(before, after, sizeName) {
+  const policyOf = (/** @type {MainFields} */ { age, size, compaction }) => (!compaction ? 'delete' : age || size ? 'compact,delete' : 'compact');
+  const [was, policy] = [policyOf(before), policyOf(after)];
+  // A policy that deletes again would wake the limits that are stored without effect, and that the fields do not show.
+  const wakes = was === 'compact' && policy !== was;
+  return {
+    ...(wakes && !after.size && { 'retention.bytes': 'unlimited' }),
+    ...((wakes || after.age !== before.age) && { 'retention.ms': withUnit(after.age) || 'unlimited' }),
+    ...(after.size !== before.size && { [sizeName]: after.size || 'unlimited' }),
+    ...(policy !== was && { 'cleanup.policy': policy }),
+    ...(after.keepUnread !== before.keepUnread && { 'keep.unread': String(after.keepUnread) }),
+    ...(after.isProtected !== before.isProtected && { protected: String(after.isProtected) }),
+  };
 }
+
+/**
+ * Leaves out the code of a refusal, and the advice that is for programs.
+ * @param {{message: string, next?: string}} error
+ */
+const reword = ({ message, next = '' }) =>
+  rewordProtection({ message: message.replace(/^options: \w+ \(\d+\): /, ''), next: /unused_settings|galgo options/.test(next) ? '' : next });
 
 /** @param {{topic: Topic}} props */
 export function ChangeSettings({ topic }) {
   const all = [...topic.settings, ...(topic.unused_settings ?? [])];
-  const others = all.filter(({ name, changeable }) => changeable && !mainSettings.includes(name));
-  const limit = (/** @type {string[]} */ ...names) =>
+  const inEffect = (/** @type {string[]} */ ...names) =>
     all.find(({ name, value, has_effect }) => names.includes(name) && has_effect && value !== 'unlimited')?.value ?? '';
-  /** @type {Record<string, string>} */
+  const sizeName = inEffect('retention.bytes') ? 'retention.bytes' : 'max_topic_size';
+  const others = all.filter(({ name, changeable }) => changeable && name !== sizeName && !mainSettings.includes(name));
   const before = {
-    age: limit('message_expiry', 'retention.ms'),
-    size: limit('max_topic_size'),
-    compaction: String(topic.retention.compaction),
-    ...Object.fromEntries(others.map(({ name, value, origin }) => [name, origin === 'topic' ? value : ''])),
+    age: inEffect('message_expiry', 'retention.ms'),
+    size: inEffect(sizeName),
+    compaction: topic.retention.compaction ? 'true' : '',
+    keepUnread: inEffect('keep.unread') === 'true',
+    isProtected: Boolean(topic.protected),
   };
-  const [values, bind] = useForm(before);
-  const changed = Object.fromEntries(
-    Object.keys(before)
-      .map((name) => [name, values[name].trim()])
-      .filter(([name, value]) => value !== before[name]),
-  );
-  const changes = retentionChanges(topic, changed);
-  for (const setting of others.filter(({ name }) => name in changed)) {
-    changes[setting.name] = changed[setting.name] || (isConfig(setting.name) ? 'default' : setting.default);
-  }
-  const ready = Object.keys(changes).length > 0;
+  const own = Object.fromEntries(others.map(({ name, value, origin }) => [name, origin === 'topic' ? value : '']));
+  const [main, bindMain] = useForm(before);
+  const [values, bind] = useForm(own);
+  const after = { ...main, age: main.age.trim(), size: main.size.trim() };
+  const edited = others.filter(({ name }) => values[name].trim() !== own[name]);
+  const ready = edited.length > 0 || JSON.stringify(after) !== JSON.stringify(before);
   const build = () => {
     if (!ready) throw new Error('Nothing is changed yet.');
-    return changeTopic(topic, changes);
+    const more = edited.map(({ name, default: byDefault }) => [name, values[name].trim() || (isConfig(name) ? 'default' : byDefault)]);
+    return changeTopic(topic, { ...mainChanges(before, after, sizeName), ...Object.fromEntries(more) });
   };
-  const mayDelete =
-    changed.age ||
-    changed.size ||
-    changed.compaction === 'true' ||
-    'retention.bytes' in changed ||
-    ('keep.unread' in changed && changed['keep.unread'] !== 'true');
   const field = (/** @type {Setting} */ setting) =>
     html`<${Field} label=${setting.name} title=${setting.description} placeholder=${setting.origin !== 'topic' ? setting.value : isConfig(setting.name) ? 'default' : setting.default} ...${bind(setting.name)} />`;
   const done = () => tell(`The settings of ${label(topicTitle(topic))} are changed.`);
   return html`
-    <${ActionDialog} title="Settings of ${label(topicTitle(topic))}" verb="Save" ready=${ready} build=${build} done=${done}>
+    <${ActionDialog} title="Settings of ${label(topicTitle(topic))}" verb="Save" ready=${ready} build=${build} done=${done} reword=${reword}
+      confirmLoss=${topic.name}>
       <div class="row">
-        <${Field} label="Keep messages for" placeholder="unlimited, or as 7 days" ...${bind('age')} />
-        <${Field} label="Keep at most" placeholder="unlimited, or as 10 GiB" ...${bind('size')} />
+        <${Field} label="Keep messages for" placeholder="unlimited, or as 7 days" ...${bindMain('age')} />
+        <${Field} label=${sizeName === 'max_topic_size' ? 'Keep at most' : 'Keep in each partition'} placeholder="unlimited, or as 10 GiB" ...${bindMain('size')} />
       </div>
-      <${Field} label="Compaction" options=${compactions.map(([value, text]) => [value || 'false', text])} ...${bind('compaction')} />
+      <${Switch} label="Keep unread messages" hint=${keepUnreadHint} ...${bindMain('keepUnread')} />
+      <${Field} label="Compaction" options=${compactions} ...${bindMain('compaction')} />
+      <${Switch} label="Protected" hint="Nobody can delete or purge the topic, or make it keep less, until this is off." ...${bindMain('isProtected')} />
       <details>
         <summary>More settings</summary>
         <p class="dim">Ages and sizes may have units. An empty field has the default.</p>
         <div class="fields">${others.map(field)}</div>
       </details>
-      ${mayDelete && html`<${Notice} tone="warning" title="This applies to stored messages too">Those that the new settings do not keep are deleted for good.<//>`}
+      <p class="dim">If this would delete stored messages, Save says how many, and asks first.</p>
     <//>`;
 }
 
@@ -91,7 +96,8 @@ export function AddPartitions({ topic }) {
   const build = () => addPartitions(topic, parseWhole(values.count, 'a number of partitions'));
   const done = () => tell(`The partitions are added to ${label(topicTitle(topic))}.`);
   return html`
-    <${ActionDialog} title="Add partitions to ${label(topicTitle(topic))}" verb="Add" build=${build} done=${done}>
+    <${ActionDialog} title="Add partitions to ${label(topicTitle(topic))}" verb="Add" build=${build} done=${done} reword=${reword}
+      confirmLoss=${topic.name}>
       <${Field} label="Partitions to add" inputmode="numeric" ...${bind('count')} />
       <p>
         The topic has ${count(topic.partition_count, 'partition')}. Stored messages stay where they are. Later messages of a key may go to

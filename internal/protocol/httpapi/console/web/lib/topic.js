@@ -44,3 +44,23 @@ export const topicMarks = ({ mirror, protected: isProtected, restoring, retentio
  * @param {string} name
  */
 export const isConfig = (name) => name.includes('.') || name === 'preallocate';
+
+/**
+ * Returns an age as it was typed. A number alone would be taken for milliseconds.
+ * @param {string} age
+ */
+export function withUnit(age) {
+  if (/^[\d.,]+$/.test(age)) throw new Error(`The age ${age} needs a unit, as in "${age} days" or "${age} hours".`);
+  return age;
+}
+
+export const keepUnreadHint = 'Age and size wait for all groups and queues, so the topic can outgrow them.';
+
+export const liftProtection = "If its messages are meant to go, first turn off Protected in the topic's settings";
+
+/**
+ * Rewords the refusal of a protected topic, whose advice is for the commands.
+ * @param {{message: string, next?: string}} error
+ */
+export const rewordProtection = (error) =>
+  `${error.message} ${error.next}`.includes('protected=false') ? { message: error.message.split(';')[0], next: liftProtection } : error;

@@ -3,10 +3,14 @@ import { html, useId, useState } from '../lib/view.js';
 import { Icon } from './icon.js';
 import { needs, tell } from './notice.js';
 
-/** A button that the user may not use stays reachable, and names the role that it needs. One without children has name for its label. */
-export function Button({ icon, name, may = true, right, disabled, onClick, children, ...rest }) {
-  const behaviour = may ? { onClick, title: name, disabled } : { onClick: () => tell(needs(right)), title: needs(right), 'aria-disabled': true };
-  const shown = may ? icon : 'lock';
+/**
+ * A button that the user may not use stays reachable, and names the role that it needs. One without children has name for its label.
+ * barred is another reason why it cannot be used.
+ */
+export function Button({ icon, name, may = true, right, barred, disabled, onClick, children, ...rest }) {
+  const why = may ? barred : needs(right);
+  const behaviour = why ? { onClick: () => tell(why), title: why, 'aria-disabled': true } : { onClick, title: name, disabled };
+  const shown = why ? 'lock' : icon;
   return html`
     <button type="button" aria-label=${name} ...${behaviour} ...${rest}>${shown && html`<${Icon} name=${shown} />`}${children}</button>`;
 }
@@ -42,6 +46,18 @@ export const partitionOptions = (none, length) => [['', none], ...Array.from({ l
 export function Field({ label, ...rest }) {
   const id = useId();
   return html`<div class="field"><label for=${id}>${label}</label><${rest.options ? Select : Input} id=${id} ...${rest} /></div>`;
+}
+
+/** A checkbox for the properties of bind, whose value is true or false. */
+export function Switch({ label, hint, name, value, onInput }) {
+  const id = useId();
+  const toggle = (event) => onInput({ target: { value: event.target.checked } });
+  return html`
+    <div class="switch">
+      <input type="checkbox" id=${id} name=${name} checked=${value} onChange=${toggle} aria-describedby="${id}-hint" />
+      <label for=${id}>${label}</label>
+      <span class="dim" id="${id}-hint">${hint}</span>
+    </div>`;
 }
 
 /** A Field that suggests values, and takes others too. */

@@ -8,6 +8,7 @@ import { curl } from '../lib/shell.js';
 import { store, useStore } from '../lib/store.js';
 import { html, useLayoutEffect, useMemo, useRef, useState } from '../lib/view.js';
 import { attempt, Button, Copy, Field } from './controls.js';
+import { deletes, Loss } from './loss.js';
 import { Failure, tell } from './notice.js';
 
 const shown = store(undefined);
@@ -88,17 +89,31 @@ async function performFirst(action, once) {
   }
 }
 
-/** Runs an action. After a lost answer the same action has the same key, so a second click does not do it twice. */
+/**
+ * Runs an action. After a lost answer the same action has the same key, so a second click does not do it twice.
+ * If its forecast finds messages that it would delete, the first run only returns them as loss.
+ */
 function useAction(action, done, onDoubt) {
   const [{ busy, error }, setState] = useState({});
   const [refusals, setRefusals] = useState(0);
-  const once = useMemo(() => toHex(crypto.getRandomValues(new Uint8Array(16)), ''), [JSON.stringify(action.value), refusals]);
+  const [foreseen, setForeseen] = useState({});
+  const request = JSON.stringify(action.value);
+  const loss = foreseen.request === request ? foreseen.loss : undefined;
+  const once = useMemo(() => toHex(crypto.getRandomValues(new Uint8Array(16)), ''), [request, refusals]);
   const run = async () => {
     if (action.error) return setState({ error: action.error });
     const dialog = shown.value;
     setState({ busy: true });
     onDoubt?.(true);
     try {
+      if (action.value.forecast && !loss) {
+        const effect = await ask(action.value.forecast);
+        if (shown.value !== dialog) return; // It was cancelled meanwhile.
+        if (deletes(effect)) {
+          setForeseen({ request, loss: effect });
+          return setState({});
+        }
+      }
       const answer = await perform(action.value, once);
       if (shown.value === dialog) closeDialog();
       done(answer);
@@ -110,7 +125,7 @@ function useAction(action, done, onDoubt) {
       setState({ error: refusal });
     }
   };
-  return { busy, error, run };
+  return { busy, error, loss, run };
 }
 
 // A page does not show how many spaces a name has, nor how its accents are encoded.
@@ -118,32 +133,44 @@ const asSeen = (name) => label(name).normalize().replace(/\s+/g, ' ').trim();
 
 /**
  * build returns the action, or throws what is wrong with the form. confirm is a name that the user has to type.
+ * confirmLoss is that name if the forecast of the action finds messages that it would delete.
  * reword turns a refusal, which is written for users of the API, into {message, next} for this form.
  * onDoubt learns whether the last try may have taken effect. While it may, only an edit must change what build returns.
  */
-export function ActionDialog({ title, verb, build, done, onDoubt, reword = (error) => error, confirm, ready = true, children }) {
+export function ActionDialog({ title, verb, build, done, onDoubt, reword = (error) => error, confirm, confirmLoss, ready = true, children }) {
   const action = attempt(build);
-  const { busy, error, run } = useAction(action, done, onDoubt);
+  const { busy, error, loss, run } = useAction(action, done, onDoubt);
   const [typed, setTyped] = useState('');
-  const allowed = ready && !busy && (!confirm || (typed !== '' && asSeen(typed) === asSeen(confirm)));
+  const foot = useRef();
+  // Each loss is confirmed by itself.
+  useLayoutEffect(() => {
+    if (!loss) return;
+    setTyped('');
+    foot.current.querySelector('input').focus();
+  }, [loss]);
+  const name = loss ? confirmLoss : confirm;
+  const allowed = ready && !busy && (!name || (typed !== '' && asSeen(typed) === asSeen(name)));
   const submit = (event) => {
     event.preventDefault();
     if (allowed) run();
   };
-  const prompt = confirm && html`Type <code class="typed">${label(confirm)}</code> to confirm`;
+  const prompt = name && html`Type <code class="typed">${label(name)}</code> to confirm`;
   return html`
     <${Dialog} title=${title}>
       <form class="stack" onSubmit=${submit}>
         ${children}
-        ${confirm && html`<${Field} label=${prompt} value=${typed} onInput=${(event) => setTyped(event.target.value)} />`}
-        <${Failure} error=${error && reword(error)} />
         <details>
           <summary>The same from a shell</summary>
           ${action.value ? html`<${Commands} action=${action.value} />` : html`<p>${action.error.message}</p>`}
         </details>
-        <div class="row buttons">
-          <${Button} onClick=${closeDialog}>Cancel<//>
-          <${Button} type="submit" class=${confirm ? 'primary critical' : 'primary'} disabled=${!allowed}>${verb}<//>
+        <div class="stack foot" ref=${foot}>
+          ${loss && html`<${Loss} effect=${loss} />`}
+          ${name && html`<${Field} label=${prompt} value=${typed} onInput=${(event) => setTyped(event.target.value)} />`}
+          <${Failure} error=${error && reword(error)} />
+          <div class="row buttons">
+            <${Button} onClick=${closeDialog}>Cancel<//>
+            <${Button} type="submit" class=${name ? 'primary critical' : 'primary'} disabled=${!allowed}>${loss ? `${verb} and delete` : verb}<//>
+          </div>
         </div>
       </form>
     <//>`;
