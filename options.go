@@ -88,6 +88,14 @@ const CodeTopicMirrored = CodeCannotAppendMessage
 // the number of a code that galgo sends for nothing else.
 const CodeTopicProtected = CodeCannotDeleteTopic
 
+// CodeKeyMisplaced refuses a batch that would give a key a second partition in a topic with an ordered queue. It too has the
+// number of a code that galgo sends for nothing else.
+const CodeKeyMisplaced = CodeCannotReadMessageID
+
+// CodeJobsUnfinished refuses a change of a topic that would move keys while an ordered queue has unfinished jobs. It too has the
+// number of a code that galgo sends for nothing else.
+const CodeJobsUnfinished = CodeCannotCreatePartition
+
 // The values of OptionDurability and OptionConsumerOffsetDurability.
 const (
 	DurabilityReplicated = "replicated" // the server's partition.durability applies
@@ -150,7 +158,7 @@ func TopicOptionCatalogue() []TopicOption {
 		{OptionPartitionResizePolicy, StringValue(ResizeMutable), false,
 			"fixed: refuse to add or remove partitions, so that a key stays in its partition; mutable: allow it"},
 		{OptionKeyHash, StringValue(KeyHashIggy.String()), true,
-			"kafka: put a key into the partition that Kafka's Java client chooses; iggy: into that which Iggy's SDKs choose"},
+			"whose partition a key gets: kafka (Java's client), librdkafka or iggy (Iggy's SDKs); custom if the producers have their own partitioner"},
 		{OptionMessagesRequiredToSave, Uint32Value(MessagesRequiredToSaveDefault), false,
 			"messages that gather in memory before they are written, 1 to 16777216; kept for clients"},
 		{OptionSizeOfMessagesRequiredToSave, Uint64Value(SizeOfMessagesRequiredToSaveDefault), false,

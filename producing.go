@@ -29,11 +29,12 @@ func ToPartition(id uint32) Partitioning {
 }
 
 // ByKey picks the partition by the hash of key. Messages with the same key go to the same
-// partition, as long as the number of partitions does not change.
+// partition, as long as the number of partitions does not change. A message without a key of its own is stored
+// with this one, unless the topic has [KeyHashIggy] and is neither compacted nor has an ordered queue.
 func ByKey(key []byte) Partitioning { return Partitioning{Kind: PartitioningKey, Key: key} }
 
-// KeyPartition is the partition of a key among count partitions, in a topic with the default
-// [KeyHash]; count must not be 0.
+// KeyPartition is the partition of a key among count partitions, in a topic with
+// [KeyHashIggy]; count must not be 0.
 func KeyPartition(key []byte, count uint32) uint32 { return HashKey(key) % count }
 
 // MessageID is an id that the producer gives a message. The server does not use it.

@@ -1021,13 +1021,16 @@ type TopicChangeEffect struct {
 
 // TopicRef has the names and ids of a topic, and what decides the partition of a key.
 type TopicRef struct {
-	Name       string        `json:"name"` // the full name, which Kafka's clients use too
-	Stream     string        `json:"stream"`
-	Topic      string        `json:"topic"`
-	StreamID   uint32        `json:"stream_id"`
-	TopicID    uint32        `json:"topic_id"`
-	Partitions uint32        `json:"partitions"`
-	KeyHash    galgo.KeyHash `json:"key_hash"`
+	Name       string `json:"name"` // the full name, which Kafka's clients use too
+	Stream     string `json:"stream"`
+	Topic      string `json:"topic"`
+	StreamID   uint32 `json:"stream_id"`
+	TopicID    uint32 `json:"topic_id"`
+	Partitions uint32 `json:"partitions"`
+	// KeyHash is the option key_hash, unless the newest keys of the topic all have another hash.
+	KeyHash galgo.KeyHash `json:"key_hash"`
+	// StoresKeys says that the key of galgo.ByKey becomes the key of the messages.
+	StoresKeys bool `json:"stores_keys,omitempty"`
 }
 
 // TopicSetting is a setting of a topic as people read it.

@@ -192,7 +192,7 @@ func (l *serverConn) dispatch(g *pendingCalls, frame []byte) error {
 	a := response{header: h, frame: frame}
 	_, a.payload, a.err = wire.ParseReply(frame)
 	if record, reason, ok := h.Mismatch(frame); ok {
-		a.err = &mismatchError{record, reason}
+		a.err = &mismatchError{h.Status, record, reason}
 	}
 	if errors.Is(a.err, wire.ErrHeader) || errors.Is(a.err, codec.ErrUndecodable) {
 		return fmt.Errorf("%w: %w", ErrProtocol, a.err)

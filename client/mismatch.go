@@ -7,8 +7,9 @@ import (
 	"galgo"
 )
 
-// mismatchError is a refusal with galgo.CodeSchemaMismatch that names its record.
+// mismatchError is a refusal with galgo.CodeSchemaMismatch or galgo.CodeKeyMisplaced that names its record.
 type mismatchError struct {
+	code   galgo.Code
 	record uint64 // index in its batch
 	reason string
 }
@@ -16,7 +17,7 @@ type mismatchError struct {
 func (m *mismatchError) Error() string { return m.Unwrap().Error() }
 
 func (m *mismatchError) Unwrap() error {
-	return galgo.Errorf(galgo.CodeSchemaMismatch, "record %d of the batch: %s", m.record, m.reason)
+	return galgo.Errorf(m.code, "record %d of the batch: %s", m.record, m.reason)
 }
 
 // locateMismatch names a refused record as the program can count it, which knows nothing of a Writer's batches.
@@ -32,7 +33,7 @@ func (b *writerBatch) locateMismatch(err error) error {
 			if to.call != nil {
 				place = fmt.Sprintf("records[%d] of a call of Write", to.slot)
 			}
-			return &Error{Call: e.Call, Outcome: e.Outcome, Err: galgo.Errorf(galgo.CodeSchemaMismatch, "%s: %s", place, m.reason)}
+			return &Error{Call: e.Call, Outcome: e.Outcome, Err: galgo.Errorf(m.code, "%s: %s", place, m.reason)}
 		}
 	}
 	return err

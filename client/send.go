@@ -36,14 +36,19 @@ func (c *Client) SendMessages(ctx context.Context, stream, topic galgo.Identifie
 	messages = complete(messages)
 	for retried := false; ; retried = true {
 		partition, err := c.resolve(ctx, key, p)
+		stored := messages
+		if err == nil && p.Kind == galgo.PartitioningKey {
+			stored, err = c.topics.withKey(key, p, messages)
+		}
 		if err != nil {
 			return Placement{}, err
 		}
-		placement, err := c.sendTo(ctx, key, partition, messages)
-		if retried || p.Kind == galgo.PartitioningPartition || !refused(err, galgo.CodeResourceNotFound) || OutcomeOf(err) != NotApplied {
+		placement, err := c.sendTo(ctx, key, partition, stored)
+		outdated := refused(err, galgo.CodeResourceNotFound) || refused(err, galgo.CodeKeyMisplaced)
+		if retried || p.Kind == galgo.PartitioningPartition || !outdated || OutcomeOf(err) != NotApplied {
 			return placement, err
 		}
-		// The partition may have been removed since its topic was read.
+		// The partitions or the hash may have changed since the topic was read.
 		c.topics.invalidate(key)
 	}
 }

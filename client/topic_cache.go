@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/message/record"
 )
 
 const (
@@ -28,6 +29,7 @@ type topicCache struct {
 type cachedTopic struct {
 	partitions uint32
 	keyHash    galgo.KeyHash
+	storesKeys bool
 	readAt     time.Time
 	next       uint32 // counts balanced sends; modulo partitions it is the next partition
 }
@@ -54,7 +56,7 @@ func (t *topicCache) put(key topicKey, ref TopicRef) {
 		e = &cachedTopic{}
 		t.topics[key] = e
 	}
-	e.partitions, e.keyHash, e.readAt = ref.Partitions, ref.KeyHash, time.Now()
+	e.partitions, e.keyHash, e.storesKeys, e.readAt = ref.Partitions, ref.KeyHash, ref.StoresKeys, time.Now()
 }
 
 // pick picks the partition of a balanced or keyed send. ok is false if the topic has to be fetched
@@ -72,6 +74,23 @@ func (t *topicCache) pick(key topicKey, p galgo.Partitioning) (partition uint32,
 	partition = e.next % e.partitions
 	e.next++
 	return partition, true
+}
+
+// withKey returns the messages of a keyed send as they are stored, after its topic has been resolved.
+func (t *topicCache) withKey(key topicKey, p galgo.Partitioning, messages []galgo.Message) ([]galgo.Message, error) {
+	var known cachedTopic
+	t.mu.Lock()
+	if e := t.topics[key]; e != nil {
+		known = *e
+	}
+	t.mu.Unlock()
+	if err := known.keyHash.CheckPlaces(known.partitions); err != nil {
+		return nil, &Error{Call: describe("send to", key.stream, "/", key.topic), Err: err}
+	}
+	if known.storesKeys {
+		return record.WithKey(messages, p.Key), nil
+	}
+	return messages, nil
 }
 
 // resolve picks the partition for a batch. The server could pick it too, but then a retry might go

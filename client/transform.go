@@ -201,6 +201,9 @@ func (t *transformer) add(ctx context.Context, r *transformRequest, records []ga
 		}
 		to := adminapi.TransformPartition{Stream: topic.Stream, Topic: topic.Topic, Partition: r.Partition % topic.Partitions}
 		if out.Key != nil {
+			if err := topic.KeyHash.CheckPlaces(topic.Partitions); err != nil {
+				return err
+			}
 			to.Partition = topic.KeyHash.Partition(out.Key, topic.Partitions)
 		}
 		var m galgo.Message

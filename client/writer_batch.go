@@ -146,7 +146,7 @@ func (w *Writer) finish(p *writerPartition, b *writerBatch, base uint64, err err
 		w.deliver(p, b, base, nil)
 		return
 	}
-	if isGone(err) {
+	if isGone(err) || refused(err, galgo.CodeKeyMisplaced) {
 		p.topic.expires = time.Time{}
 	}
 	var behind []*writerBatch

@@ -108,6 +108,9 @@ func (t *writerTopic) route(r *galgo.Record, manual bool) (*writerPartition, err
 		return nil, galgo.Errorf(galgo.CodeNoPartitions, "the topic has no partitions: create some")
 	case manual:
 	case r.Key != nil:
+		if err := t.keyHash.CheckPlaces(t.count); err != nil && !r.Tombstone { // A tombstone finds its key under any partitioner.
+			return nil, err
+		}
 		id = t.keyHash.Partition(r.Key, t.count)
 	default:
 		id = t.turn % t.count

@@ -52,6 +52,11 @@ func (c *Conn) Change(ctx context.Context, s *Session, r RequestID, change Chang
 	if mayChangeTier(&change) && !isRetry(view, s, r) && !admitTier(c.QueryNode(ctx, s), &change) {
 		return refused(change.Operation, galgo.CodeInvalidOptionValue)
 	}
+	if view.Queues().AnyOrdered() && !isRetry(view, s, r) {
+		if code := admitKeyMoves(c.QueryNode(ctx, s), &change); code != galgo.CodeOK {
+			return refused(change.Operation, code)
+		}
+	}
 	endTokenDeletion := s.beginTokenDeletion(ctx, c, &change)
 	audited := c.broker.audit.BeginChange(view, s.Actor, c.Address, audit.Operation{
 		Operation: change.Operation, Body: change.Body, Fields: change.fields, Retry: isRetry(view, s, r),

@@ -114,7 +114,7 @@ func (q *Query) FindSuspects(stream, topic galgo.Identifier, search fetch.KeySea
 	e, code := FindTopic(q.view, q.by, stream, topic)
 	switch {
 	case code == galgo.CodeOK && !e.Topic.Options.Configs.Compacted():
-		return fetch.KeyCheck{Partitions: e.Topic.Partitions, KeyHash: e.Topic.Options.KeyHash}, code
+		return fetch.KeyCheck{Partitions: e.Topic.Partitions, KeyHash: q.KeyHash(e.Topic)}, code
 	case !fresh:
 		return check, galgo.CodeTransientNotAccepted
 	case code != galgo.CodeOK:

@@ -46,6 +46,7 @@ type Destination struct {
 	broker *Broker
 	view   *metadata.View
 	topic  *metadata.Topic
+	hash   galgo.KeyHash // see FollowKeys
 }
 
 // Destination finds the topic that a produce request names and checks the permission. If the metadata of this node may
@@ -79,7 +80,7 @@ func (c *Conn) findDestination(s *Session, stream, topic galgo.Identifier, p gal
 	if _, mirrored := view.MirrorOf(t); mirrored {
 		return Destination{}, galgo.CodeTopicMirrored
 	}
-	return Destination{b, view, t}, galgo.CodeOK
+	return Destination{b, view, t, t.Options.KeyHash}, galgo.CodeOK
 }
 
 // Partitioner maps keys to the partitions that a topic had at one time.
@@ -93,7 +94,7 @@ func (p Partitioner) Of(key []byte) uint32 { return p.KeyHash.Partition(key, p.P
 
 // Partitioner returns the topic's partitioner.
 func (d *Destination) Partitioner() Partitioner {
-	return Partitioner{d.topic.Partitions, d.topic.Options.KeyHash}
+	return Partitioner{d.topic.Partitions, d.hash}
 }
 
 // Choose picks the partition for a batch. Balanced batches are distributed round-robin.
@@ -145,6 +146,7 @@ type Batch struct {
 	Transaction partition.TransactionProof
 	ClientID    string // see quota.Client
 	Verdict     Verdict
+	Keys        KeyOrigin
 }
 
 // AsProducer returns the session and the number under which to send a batch of an idempotent producer that names
@@ -205,6 +207,9 @@ func (c *Conn) Add(out *Outbox, s *Session, b *Batch, done func(partition.SendRe
 	c.broker.quotas.Charge(quota.Client{Actor: s.Actor, ID: b.ClientID}, policy.Produce, float64(len(b.Records)))
 	c.CheckSchemas(context.Background(), s, b)
 	switch code := b.Verdict.code; {
+	case code == galgo.CodeKeyMisplaced && b.Idempotent:
+		done = probeOfMisplaced(done)
+		fallthrough
 	case code == galgo.CodeSchemaMismatch && b.Idempotent: // It may be the retry of a batch that was stored under other rules.
 		b.Records, b.Transaction = nil, partition.TransactionProof{}
 	case code != galgo.CodeOK:

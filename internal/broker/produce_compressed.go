@@ -19,7 +19,7 @@ func (d *Destination) Expand(sent batch.Batch, limit int, charge *int64) (batch.
 		return nil, galgo.CodeTooBigMessagePayload
 	}
 	more := min(int64(sent.PolledSize()), d.broker.options.ByteBudget-*charge)
-	if !d.acquireMore(more) {
+	if !d.broker.acquireMore(more) {
 		return nil, galgo.CodeTransientNotAccepted
 	}
 	*charge += more
@@ -31,13 +31,13 @@ func (d *Destination) Expand(sent batch.Batch, limit int, charge *int64) (batch.
 }
 
 // acquireMore gives up soon, because requests that wait for memory while they hold some can block each other.
-func (d *Destination) acquireMore(n int64) bool {
-	if d.broker.budget.TryAcquire(n) {
+func (b *Broker) acquireMore(n int64) bool {
+	if b.budget.TryAcquire(n) {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	return d.broker.budget.Acquire(ctx, n) == nil
+	return b.budget.Acquire(ctx, n) == nil
 }
 
 // KeepCompressed has a batch that Expand has returned stored as it was sent, unless the topic asks for another codec.

@@ -7,10 +7,11 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/validation"
+	"galgo/internal/message/record"
 	"galgo/internal/metadata"
 )
 
-// Verdict is the result of comparing a batch with the schemas that its topic demands. Conn.Send gets one for each batch
+// Verdict is the result of comparing a batch with the schemas and the key hash that its topic demands. Conn.Send gets one for each batch
 // that has none, so a protocol asks first only to explain a refusal, or to save work.
 type Verdict struct {
 	decided bool
@@ -19,7 +20,7 @@ type Verdict struct {
 	Mismatch *validation.Mismatch
 }
 
-// Passed is the verdict on a batch whose topic has no SchemaRules, or whose records those all know.
+// Passed is the verdict on a batch whose topic has no Screen, or whose records that all knows.
 func Passed() Verdict { return Verdict{decided: true} }
 
 // Probe is the verdict with which an idempotent batch is only looked up; see partition.SendRequest.IsProbe.
@@ -50,14 +51,34 @@ func (c *schemaRulesCache) of(view *metadata.View, to PartitionRef) *validation.
 	return cached.rules
 }
 
-// SchemaRules returns what the topic of a partition demands, or nil.
-func (c *Conn) SchemaRules(to PartitionRef) *validation.Rules {
-	return c.broker.schemaRules.of(c.broker.backend.View(), to)
+// Screen recognises the records that pass without CheckSchemas.
+type Screen struct {
+	schemas *validation.Rules
+	keys    keyRule
+}
+
+// ScreenOf returns nil if the topic of a partition demands nothing. mayValidate is schema.TopicConfigs.MayValidate.
+func (c *Conn) ScreenOf(to PartitionRef, mayValidate bool) *Screen {
+	var schemas *validation.Rules
+	view := c.broker.backend.View()
+	if mayValidate {
+		schemas = c.broker.schemaRules.of(view, to)
+	}
+	keys := keyRuleOf(view, to)
+	if schemas == nil && keys.topic == nil {
+		return nil
+	}
+	return &Screen{schemas, keys}
+}
+
+// Knows reports whether a record passes.
+func (s *Screen) Knows(e record.Encoded) bool {
+	return (s.schemas == nil || s.schemas.Knows(e)) && (s.keys.topic == nil || s.keys.fitting(s.keys.hashes, e.Key) == s.keys.hashes)
 }
 
 // CheckSchemas is Conn.CheckSchemas, without its lookup for a topic that demands nothing.
 func (d *Destination) CheckSchemas(c *Conn, s *Session, b *Batch) {
-	if !d.topic.Options.Configs.MayValidate() {
+	if !d.topic.Options.Configs.MayValidate() && !d.view.ChecksKeys(d.topic) {
 		b.Verdict = Passed()
 	}
 	c.CheckSchemas(context.Background(), s, b)
@@ -67,6 +88,9 @@ func (d *Destination) CheckSchemas(c *Conn, s *Session, b *Batch) {
 func (c *Conn) CheckSchemas(ctx context.Context, s *Session, b *Batch) {
 	if !b.Verdict.decided {
 		b.Verdict.Mismatch, b.Verdict.code = c.findMismatch(ctx, s, b)
+		if b.Verdict.code == galgo.CodeOK {
+			b.Verdict.Mismatch, b.Verdict.code = c.findMisplaced(ctx, s, b)
+		}
 		b.Verdict.decided = true
 	}
 }

@@ -30,7 +30,7 @@ func (b *Broker) sendCopies(ctx context.Context, who schema.Actor, p *metadata.P
 	codes, replied := make([]galgo.Code, len(copies)), make([]clock.Signal, len(copies))
 	for i := range copies {
 		copied := &copies[i]
-		s, batch := &Session{Client: copied.Producer, Actor: who}, Batch{To: to, Records: copied.Records, Number: copied.Number, Idempotent: true}
+		s, batch := &Session{Client: copied.Producer, Actor: who}, Batch{To: to, Records: copied.Records, Number: copied.Number, Idempotent: true, Keys: KeysUnchecked}
 		if copied.Err = cmp.Or(copied.Err, throttled); copied.Err == nil {
 			copied.Err = checkCopy(ctx, c, s, &batch)
 		}

@@ -83,7 +83,7 @@ func (q *Query) TopicRef(stream, topic galgo.Identifier) (adminapi.TopicRef, gal
 	}
 	return adminapi.TopicRef{
 		Name: e.FullName(), Stream: e.Stream.Name, Topic: e.Topic.Name, StreamID: e.Stream.ID, TopicID: e.Topic.ID,
-		Partitions: e.Topic.Partitions, KeyHash: e.Topic.Options.KeyHash,
+		Partitions: e.Topic.Partitions, KeyHash: q.KeyHash(e.Topic), StoresKeys: q.view.StoresKeys(e.Topic),
 	}, galgo.CodeOK
 }
 

@@ -146,5 +146,5 @@ func (e *env) withConnection(ctx context.Context, login client.Option, do func(c
 	if cause := restoreBehind(ctx, e, c, err); cause != nil {
 		return cause
 	}
-	return explainStall(ctx, c, withMirrorHint(ctx, e, c, withProtectionHint(err)))
+	return explainStall(ctx, c, withMirrorHint(ctx, e, c, withProtectionHint(withUnfinishedJobsHint(err))))
 }

@@ -40,6 +40,8 @@ func TestOrderByKey(t *testing.T) {
 	s.expect(0, "queue jobs T mail", "0:0 rejected", "0:1 waiting for an earlier message of its key", "0:2 waiting")
 	s.expect(0, "queue list", "Waiting shop.jobs mail 0 0 0 1")
 	s.expect(ExitError, "topic update T --partitions 2", `break the order of queue "mail"`)
+	s.expect(ExitError, "partition create shop jobs 1", `break the order of queue "mail"`)
+	s.expect(ExitError, "partition delete shop jobs 1", "unfinished jobs", "stop the producers")
 	s.expect(0, "topic update T --set cleanup.policy=compact", `is compacted, so queue "mail" skips`)
 	s.expect(0, "queue retry T mail --all")
 	s.expect(0, `work T --queue mail --concurrency 4 --drain -- sh -c echo "$JOB_OFFSET"`, "0 1 2")

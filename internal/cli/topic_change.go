@@ -30,12 +30,6 @@ func (t *topicChange) added() uint32 {
 
 // check has the server check the change, and say what it would delete.
 func (t *topicChange) check(ctx context.Context) (client.TopicChangeEffect, error) {
-	if t.added() > 0 {
-		stream, topic := t.ids()
-		if err := checkOrderedQueues(ctx, t.c, stream, topic); err != nil {
-			return client.TopicChangeEffect{}, err
-		}
-	}
 	return t.c.Admin().PreviewTopicChange(ctx, t.topic.Name, t.TopicChange)
 }
 

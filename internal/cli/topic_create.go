@@ -26,7 +26,7 @@ func (s *topicSettings) register(fs *flagSet) {
 	fs.StringVarP(&s.maxSize, "max-topic-size", "m", "", `size above which old segments are deleted, as "10 GiB" or unlimited`)
 	fs.StringVar(&s.local, "local-retention", "", "what each partition keeps on the disks, with the rest in store.url: as 7d, 10GB, unlimited or off")
 	fs.BoolVar(&s.compact, "compact", false, "keep only the last message of each key")
-	fs.StringVar(&s.keyHash, "key-hash", "", "kafka (the default) or iggy: whose partition for a key galgo chooses")
+	fs.StringVar(&s.keyHash, "key-hash", "", "kafka (the default), librdkafka or iggy: whose partition for a key galgo chooses; custom if producers have a partitioner of their own")
 	fs.StringArrayVar(&s.set, "set", nil, "KEY=VALUE, an option that galgo options topic lists, or a config of Kafka such as retention.ms=7d (repeat)")
 	fs.StringVar(&s.replicas, "replicas", "", "nodes that have each partition: 1, 3, 5 or auto")
 	fs.StringVar(&s.factor, "replication-factor", "", "")

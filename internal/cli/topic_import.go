@@ -117,6 +117,9 @@ func (m *importer) open(ctx context.Context) error {
 	}
 	m.keyHash = ref.KeyHash
 	if m.byKey {
+		if err := ref.KeyHash.CheckPlaces(ref.Partitions); err != nil {
+			return err
+		}
 		d, err := m.topic.client.Topic(ctx, m.topic.stream, m.topic.topic)
 		if err != nil {
 			return err

@@ -146,13 +146,13 @@ func partitionCreate(ctx context.Context, e *env, yes bool, args []string) error
 		done += "\n" + keysMove
 	}
 	return e.inTopic(ctx, args, func(limited context.Context, c *client.Client, stream, topic galgo.Identifier) error {
-		if err := checkOrderedQueues(limited, c, stream, topic); err != nil {
-			return err
-		}
-		// Partitions that share a limit of the size each keep less. Any refusal is left to the change itself.
+		// Partitions that share a limit of the size each keep less. A refusal that names no queue is left to the change itself.
 		ref, _ := c.FindTopicIn(limited, stream, topic)
 		change := topicChange{e: e, c: c, topic: ref, TopicChange: client.TopicChange{Partitions: ref.Partitions + n}}
-		effect, _ := c.Admin().PreviewTopicChange(limited, ref.Name, change.TopicChange)
+		effect, refusal := c.Admin().PreviewTopicChange(limited, ref.Name, change.TopicChange)
+		if code, _ := galgo.CodeOf(refusal); code == galgo.CodeJobsUnfinished {
+			return refusal
+		}
 		return change.confirm(ctx, limited, yes, effect, func(ctx context.Context) error {
 			err := c.CreatePartitions(ctx, stream, topic, n)
 			if err == nil {

@@ -2,10 +2,11 @@ package cli
 
 import (
 	"context"
-	"fmt"
+	"strings"
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/broker"
 )
 
 // queuesOfTopic returns those that the user can see.
@@ -23,17 +24,10 @@ func warnOfCompaction(e *env, q *client.QueueInfo) {
 	}
 }
 
-// checkOrderedQueues refuses more partitions while a new message of a key could overtake those that an ordered queue has in another partition.
-func checkOrderedQueues(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
-	all, err := queuesOfTopic(ctx, c, stream, topic)
-	if code, _ := galgo.CodeOf(err); code.Retriable() { // After other errors the server has no queues, or will refuse too.
+// withUnfinishedJobsHint adds the next step, where the refusal has come as a code alone.
+func withUnfinishedJobsHint(err error) error {
+	if code, _ := galgo.CodeOf(err); code != galgo.CodeJobsUnfinished || strings.Contains(err.Error(), broker.JobsUnfinishedAdvice) {
 		return err
 	}
-	for _, q := range all {
-		if n := q.Counts; q.Settings.Ordered && (n == nil || len(q.Unavailable) > 0 || n.Ready+n.Waiting+n.Leased+n.Delayed > 0) {
-			err := fmt.Errorf("more partitions would move keys, and break the order of queue %q, which has not finished all messages", q.Name)
-			return withHint(err, "Stop the producers, and let it finish them or cancel them first. One partition serves any number of workers.")
-		}
-	}
-	return nil
+	return withHint(err, "galgo queue list shows the queues; "+broker.JobsUnfinishedAdvice+".")
 }

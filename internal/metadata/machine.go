@@ -168,6 +168,8 @@ func (m *Machine) Apply(in Input) Output {
 		return m.onSweepTokens(&in)
 	case schema.OperationClaimConsumer:
 		return m.s.applyConsumerClaim(decoded(&in, DecodeConsumerClaim))
+	case schema.OperationSettleKeys:
+		return m.s.settleKeys(decoded(&in, DecodeKeySettlement))
 	case schema.OperationLogin:
 		return m.s.applyLoginOp(decoded(&in, DecodeLoginOp))
 	case schema.OperationRegister:

@@ -127,7 +127,11 @@ func (s *state) alterQueue(c call, change queues.Change) result {
 			s.queues.Remember(&q, s.timestamp)
 		}
 		s.revision++
-		return result{changes: []Change{{Kind: ConsumerGroupRemoved, Stream: q.Stream, Topic: q.Topic, ConsumerGroup: q.ID}}}
+		changes := []Change{{Kind: ConsumerGroupRemoved, Stream: q.Stream, Topic: q.Topic, ConsumerGroup: q.ID}}
+		if q.Own.Ordered {
+			changes = append(changes, s.unsettleKeys(s.catalog.TopicOfQueue(&q))...)
+		}
+		return result{changes: changes}
 	case change.Action == queues.Create:
 		t := *s.catalog.TopicOfQueue(&q)
 		t.NextConsumerGroup++

@@ -88,6 +88,7 @@ func (m *Machine) changeTopic(c call, stream, topic galgo.Identifier, name *stri
 	if code := s.copySubjects(c, names, galgo.CodeInvalidTopicName); code != galgo.CodeOK {
 		return rejected(code)
 	}
+	t.Options = t.Options.DeclaringHash(&old.Options, s.level)
 	s.catalog.putTopic(&t)
 	return result{changes: []Change{{Kind: TopicUpdated, Stream: t.Stream, Topic: t.ID}}}
 }

@@ -80,6 +80,7 @@ func (f *problemFinder) examine() *problem.Report {
 	n.broker.CheckMirrorHolds(&x.List)
 	n.broker.CheckPromisedReplicas(&x.List)
 	n.broker.CheckQueues(f.work, &x.List)
+	n.broker.CheckKeyPlaces(f.work, &x.List)
 	if n.cfg.Store.URL != "" {
 		interval := n.cfg.Backup.Interval
 		if !backup.IsScheduled(x.view) {

@@ -92,7 +92,7 @@ func (l *failoverLoad) send(p *pinnedProducer) {
 		at.lost()
 		return
 	}
-	conn.Send(session, broker.Batch{To: broker.RefOf(p.to), Records: s.batch(), Number: s.number, Idempotent: s.number > 0}, func(r partition.SendReply) {
+	conn.Send(session, broker.Batch{To: broker.RefOf(p.to), Records: s.batch(), Keys: broker.KeysUnchecked, Number: s.number, Idempotent: s.number > 0}, func(r partition.SendReply) {
 		if _, ok := (&appConn{client: p.client}).checkPipeline([]*sendRecord{s}, []partition.SendReply{r}); ok {
 			p.stored = sent
 		}

@@ -194,7 +194,7 @@ func (a *appConn) produce() bool {
 		}
 		a.record(s)
 		s.attempts, s.routed = 1, true
-		sends[i], batches[i] = s, broker.Batch{To: to, Records: s.batch(), Number: s.number, Idempotent: idempotent}
+		sends[i], batches[i] = s, broker.Batch{To: to, Records: s.batch(), Keys: broker.KeysUnchecked, Number: s.number, Idempotent: idempotent}
 	}
 	replies := a.conn.Produce(a.ctx, a.session, new(int64), batches...)
 	if last, ok := a.checkPipeline(sends, replies); ok {

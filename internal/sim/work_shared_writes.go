@@ -75,7 +75,7 @@ func (a *sharedConn) trySend(sender *broker.Session, s *sendRecord, p *metadata.
 		return code
 	}
 	s.attempts++
-	r := a.conn.Produce(a.ctx, sender, new(int64), broker.Batch{To: to, Records: s.batch(), Number: s.number, Idempotent: true})[0]
+	r := a.conn.Produce(a.ctx, sender, new(int64), broker.Batch{To: to, Records: s.batch(), Keys: broker.KeysUnchecked, Number: s.number, Idempotent: true})[0]
 	switch r.Code {
 	case partition.CodeGap, partition.CodeFenced, partition.CodeUnknown:
 	default:

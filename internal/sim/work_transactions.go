@@ -224,7 +224,7 @@ func (t *transactor) send(x *sentTransaction, s *sendRecord, to []*metadata.Part
 		}
 		s.attempts++
 		as := &broker.Session{Client: partition.NewTransactionalProducer(x.producer.ID).ID, Actor: t.actor}
-		return conn.Produce(ctx, as, new(int64), broker.Batch{To: broker.RefOf(to[0]), Records: s.batch(), Number: s.number, Idempotent: true, Transaction: proof})[0], 0
+		return conn.Produce(ctx, as, new(int64), broker.Batch{To: broker.RefOf(to[0]), Records: s.batch(), Keys: broker.KeysUnchecked, Number: s.number, Idempotent: true, Transaction: proof})[0], 0
 	}, func(r partition.SendReply, refusal transactions.Refusal) {
 		switch {
 		case refusal != 0:

@@ -46,6 +46,8 @@ var programScenarios = []programScenario{
 	{"mirror-stops", 0, true, runMirrorStops},
 	{"mirror-queues", 0, true, runMirrorOfShareGroup},
 	{"mirror-rights", 0, true, runMirrorWithFewRights},
+	{"ordered-1", 0, true, func(p *programRun) { runOrderedQueue(p, 1) }},
+	{"ordered", 0, true, func(p *programRun) { runOrderedQueue(p, 3) }},
 	{"compare", 0, true, runComparison},
 	{"start", 0, true, runStartBenchmark},
 }
@@ -63,6 +65,9 @@ var (
 
 		"mirror-stops":  kafkaBroker,
 		"mirror-rights": kafkaBroker,
+
+		"ordered":   orderedSenders,
+		"ordered-1": orderedSenders,
 
 		"registry":   kafkaConnect,
 		"registry-1": kafkaConnect,

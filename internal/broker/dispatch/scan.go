@@ -5,19 +5,22 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"galgo/internal/sys/clock"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"galgo"
 	"galgo/internal/api/when"
+	"galgo/internal/broker/await"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
 	"galgo/internal/message/record"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/partition/queue"
+	"galgo/internal/sys/clock"
 )
 
 const (
@@ -131,6 +134,7 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 	r.fetcher.LacksCold = false
 	code := r.readNew(&found, wanted, stats, ahead == 0 && r.status.Available == 0 && r.scanFailure == galgo.CodeOK)
 	if found.To > found.From {
+		r.orderHiddenKeys(&found)
 		op.Scan = found.Scan
 	}
 	if code != galgo.CodeOK {
@@ -141,6 +145,38 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 	r.scanFailure = code
 	r.scanIsCold = code != galgo.CodeOK && r.fetcher.LacksCold
 	s.mu.Unlock()
+}
+
+// orderHiddenKeys gives all messages one key if the producers of the topic do not send theirs. The node that has taken the first
+// such message has settled that before, but this one may not know yet.
+func (r *runner) orderHiddenKeys(found *scanner) {
+	hashes := func() (_ schema.KeyHashes, settled bool) {
+		view := r.fetcher.View()
+		if t, ok := view.TopicOf(r.source.Partition); ok && view.ChecksKeys(t) {
+			return t.Options.SettledHashes()
+		}
+		return 0, true
+	}
+	if !found.ordered {
+		return
+	}
+	now, settled := hashes()
+	if !settled && slices.ContainsFunc(found.Runs, func(run queue.Run) bool { return run.Key == queue.HashKey(nil) }) {
+		ctx, cancel := context.WithCancel(r.ctx)
+		defer cancel()
+		defer r.clock.AfterFunc(changesTimeout, cancel).Stop()
+		await.True(ctx, &r.waiter, r.service.cfg.Backend.Fresh) // A queue goes on even while the metadata has no quorum.
+		now, _ = hashes()
+	}
+	if now&schema.HiddenKeys == 0 {
+		return
+	}
+	var runs []queue.Run
+	for _, run := range found.Runs {
+		run.Key = queue.HashKey([]byte{})
+		runs = queue.AppendRun(runs, run)
+	}
+	found.Runs = runs
 }
 
 // readNew waits for the object store only briefly, and only while it has found nothing, because all calls of the source wait too.

@@ -80,6 +80,7 @@ type placement struct {
 	group, generation uint64
 	partitions        uint32
 	hash              galgo.KeyHash
+	queueEpoch        uint64 // 0 in the check of a whole partition
 }
 
 func (c *keyChecks) get(p placement) uint64 {
@@ -108,7 +109,7 @@ type keyChecker struct {
 
 // CheckKeys continues the check of a topic until ctx ends, and searches for the wanted keys. It checks no permission.
 func (f *Fetcher) CheckKeys(ctx context.Context, view *metadata.View, t *metadata.Topic, search KeySearch) KeyCheck {
-	c := keyChecker{KeyCheck{Partitions: t.Partitions, KeyHash: t.Options.KeyHash, Compacted: t.Options.Configs.Compacted()}, f, t, search, keyCheckBytes}
+	c := keyChecker{KeyCheck{Partitions: t.Partitions, KeyHash: f.KeyHash(ctx, view, t), Compacted: t.Options.Configs.Compacted()}, f, t, search, keyCheckBytes}
 	if len(search.Wanted) > 0 {
 		c.left, c.Holders = keySearchBytes, map[string][]uint32{}
 	}
@@ -127,10 +128,28 @@ func (f *Fetcher) CheckKeys(ctx context.Context, view *metadata.View, t *metadat
 	return c.KeyCheck
 }
 
+// Jobs are the messages of a partition from the first that a queue has not finished.
+type Jobs struct {
+	Partition *metadata.Partition
+	Epoch     uint64 // of the queue there; see queue.Status
+	From      uint64
+}
+
+// FindMisplaced continues the search for a job whose key has another partition under a hash, and returns its offset. If it finds
+// none, ended says whether it has seen all. It checks no permission.
+func (f *Fetcher) FindMisplaced(ctx context.Context, t *metadata.Topic, hash galgo.KeyHash, jobs Jobs) (offset uint64, found, ended bool) {
+	p, checks := jobs.Partition, &f.service.keys
+	at := placement{p.Group, p.PurgeGeneration, t.Partitions, hash, jobs.Epoch}
+	c := keyChecker{KeyCheck{Partitions: t.Partitions, KeyHash: hash}, f, t, KeySearch{}, keyCheckBytes}
+	offset, ended = c.read(ctx, p, max(jobs.From, checks.get(at)), func([]byte, bool) {})
+	checks.set(at, offset)
+	return offset, c.Mixed, ended
+}
+
 // resume checks a compacted partition from where the last check has stopped, and reports whether it has stopped
 // at a later offset that is not the end. A fixed end counts too, or a search would end with the partition that uses up its bytes.
 func (c *keyChecker) resume(ctx context.Context, p *metadata.Partition, stats *partition.Snapshot) bool {
-	at, checks := placement{p.Group, p.PurgeGeneration, c.topic.Partitions, c.topic.Options.KeyHash}, &c.fetcher.service.keys
+	at, checks := placement{p.Group, p.PurgeGeneration, c.topic.Partitions, c.KeyHash, 0}, &c.fetcher.service.keys
 	from, hasValue := checks.get(at), map[string]bool{}
 	if isCurrent := !stats.Remote && !stats.Behind && !stats.Unknown && !stats.CatchingUp && stats.Generation == p.PurgeGeneration; isCurrent && from > 0 && from >= stats.HighWatermark() {
 		return false
@@ -168,7 +187,7 @@ func (c *keyChecker) read(ctx context.Context, p *metadata.Partition, from uint6
 	var r record.Record
 	below, end, mixed := from, c.search.endOf(p.ID), false
 	visit := func(offset uint64, _ batch.Batch, m batch.Frame) {
-		if r.Read(m.UserHeaders()); r.Key != nil && c.topic.Options.KeyHash.Partition(r.Key, c.topic.Partitions) != p.ID {
+		if r.Read(m.UserHeaders()); r.Key != nil && (c.Compacted || len(r.Key) > 0) && c.KeyHash.Partition(r.Key, c.topic.Partitions) != p.ID {
 			misplaced(r.Key, !r.Null)
 			mixed = mixed || !r.Null
 		}

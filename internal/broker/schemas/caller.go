@@ -20,6 +20,8 @@ type Conn interface {
 	// Propose commits a change together with its audit record. AuditRefusal records one that the user may not make.
 	Propose(context.Context, subjects.Change) (payload []byte, _ galgo.Code)
 	AuditRefusal(subjects.Change)
+	// CheckNextVersion returns a *subjects.Error if the users of a subject cannot bear a new version now.
+	CheckNextVersion(context.Context, subjects.Name) error
 }
 
 // Caller serves one request of a user. Its errors are a *subjects.Error.

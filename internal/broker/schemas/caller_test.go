@@ -43,6 +43,8 @@ func (c *testConn) View() *metadata.View         { return c.view }
 func (c *testConn) Refresh(context.Context) bool { c.view = c.node.View(); return true }
 func (c *testConn) AuditRefusal(subjects.Change) {}
 
+func (c *testConn) CheckNextVersion(context.Context, subjects.Name) error { return nil }
+
 func (c *testConn) Retry(_ context.Context, run func() galgo.Code) galgo.Code {
 	if code := run(); !code.Retriable() {
 		return code

@@ -132,6 +132,9 @@ func (c *Caller) Register(p Proposal) (found Entry, _ error) {
 		if err == nil && k.NeedsCheck() {
 			err = c.demandCompatible(k)
 		}
+		if err == nil && k.Existing(c.Table()) == nil {
+			err = c.conn.CheckNextVersion(c.ctx, p.Name)
+		}
 		k.Supersedes = p.Supersedes
 		return &k.Registration, err
 	})

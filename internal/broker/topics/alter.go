@@ -80,6 +80,9 @@ func (e Editor) planAlteration(entry broker.Entry, a metadata.TopicAlteration) (
 	if view.BreaksProtection(t, &a) {
 		err = Refusal(galgo.CodeTopicProtected, p.Name)
 	}
+	if err == nil {
+		err = broker.CheckKeyMove(e.Conn.QueryNode(e.Context, &broker.Session{Actor: e.Who.Actor}), t, t.Partitions+a.Added, a.To.KeyHash)
+	}
 	p.operation, p.body = schema.OperationAlterTopic, a
 	return p, err
 }

@@ -26,23 +26,53 @@ func (s *scanner) release(b batch.Batch) {
 // visitor gets each key or value that needs a schema, with the header that names the schema or nil. False ends the scan.
 type visitor func(index int, p *partRules, data, header []byte) bool
 
-func (s *scanner) scan(r *Rules, b batch.Batch, visit visitor) (err error) {
+// open decompresses a batch. It returns its frames, or Kafka's records if those are not nil.
+func (s *scanner) open(b batch.Batch) (frames batch.FrameIterator, records []byte, err error) {
 	if !b.IsCompressed() {
-		s.frames(r, b.Frames(), visit)
-		return nil
+		return b.Frames(), nil, nil
 	}
 	c, body := b.Compressed()
 	if codec := compression.Codec(c.Codec); codec != compression.None {
-		if s.plain, err = codec.Decompress(s.plain[:0], body, int(c.PlainSize)); err != nil {
-			return err
-		}
+		s.plain, err = codec.Decompress(s.plain[:0], body, int(c.PlainSize))
 		body = s.plain
 	}
-	if c.Encoding == batch.EncodingFrames {
-		s.frames(r, batch.FramesIn(body), visit)
+	if err != nil || c.Encoding != batch.EncodingFrames {
+		return frames, body, err
+	}
+	return batch.FramesIn(body), nil, nil
+}
+
+// EachKey visits the key of each record of a valid batch, nil for none, until visit returns false.
+func EachKey(b batch.Batch, visit func(index int, key []byte, isTombstone bool) bool) error {
+	s := scanners.Get().(*scanner)
+	defer s.release(b)
+	frames, records, err := s.open(b)
+	if err != nil {
+		return err
+	}
+	all := record.NewScanner(records, 0)
+	for i, more := 0, true; more && i < int(b.MessageCount()); i++ {
+		if records != nil {
+			e := all.Next()
+			more = visit(i, e.Key, e.Value == nil)
+		} else if more = frames.Next(); more {
+			s.record.Read(frames.Frame().UserHeaders())
+			more = visit(i, s.record.Key, s.record.Null)
+		}
+	}
+	return nil
+}
+
+func (s *scanner) scan(r *Rules, b batch.Batch, visit visitor) error {
+	frames, records, err := s.open(b)
+	if err != nil {
+		return err
+	}
+	if records == nil {
+		s.frames(r, frames, visit)
 		return nil
 	}
-	all := record.NewScanner(body, 0)
+	all := record.NewScanner(records, 0)
 	for i := range int(b.MessageCount()) {
 		e := all.Next()
 		passes := func(p *partRules, data []byte) bool {

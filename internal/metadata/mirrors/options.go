@@ -113,7 +113,11 @@ func (t *Translation) Follow(o schema.TopicOptions, partitions uint32) (_ schema
 		return o, nil, err
 	}
 	// If a source names no hash, only Kafka's clients have placed its keys.
-	block := schema.AppendOption(nil, galgo.OptionKeyHash, galgo.StringValue(cmp.Or(t.Values[galgo.OptionKeyHash], schema.SharedKeyHash)))
+	hash := schema.SharedKeyHash
+	if h, named := galgo.ParseKeyHash(t.Values[galgo.OptionKeyHash]); named && t.Level.HasKeyHash(h) {
+		hash = h.String()
+	}
+	block := schema.AppendOption(nil, galgo.OptionKeyHash, galgo.StringValue(hash))
 	if codec := cmp.Or(t.Values[galgo.OptionCompressionAlgorithm], galgo.CompressionNone.String()); codec != o.Compression.String() {
 		block = schema.AppendOption(block, galgo.OptionCompressionAlgorithm, galgo.StringValue(codec))
 	}

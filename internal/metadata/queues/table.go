@@ -47,6 +47,7 @@ type View struct {
 	byName  cow.Map[string, *Queue]   // by name and topic
 	created cow.Map[uint64, int]      // the number of queues by Creator.Born
 	deleted cow.Map[string, *Deleted] // by topic and name
+	ordered cow.Map[uint64, int]      // the number of ordered queues by topicOf
 }
 
 // afterAll is above every name, because it is not UTF-8, and above the key of every topic.
@@ -80,6 +81,16 @@ func (v *View) Has(stream, topic uint32, name string) bool {
 	return ok
 }
 
+func topicOf(stream, topic uint32) uint64 { return uint64(stream)<<32 | uint64(topic) }
+
+// AnyOrdered reports whether any topic has an ordered queue.
+func (v *View) AnyOrdered() bool { return cow.Len(v.ordered) > 0 }
+
+// HasOrdered reports whether a topic has an ordered queue. Every send asks, so it does not allocate.
+func (v *View) HasOrdered(stream, topic uint32) bool {
+	return v.AnyOrdered() && cow.Has(v.ordered, topicOf(stream, topic))
+}
+
 // At finds a queue by its id.
 func (v *View) At(stream, topic, id uint32) (*Queue, bool) {
 	return cow.Get(v.byID, keyOf(stream, topic, id))
@@ -108,12 +119,12 @@ type Table struct{ View }
 
 // New returns an empty table.
 func New() Table {
-	return Table{View{cow.NewSized[string]((*Queue).size), cow.New[string, *Queue](), cow.New[string, *Queue](), cow.New[uint64, int](), cow.NewSized[string]((*Deleted).size)}}
+	return Table{View{cow.NewSized[string]((*Queue).size), cow.New[string, *Queue](), cow.New[string, *Queue](), cow.New[uint64, int](), cow.NewSized[string]((*Deleted).size), cow.New[uint64, int]()}}
 }
 
 // Clone copies the table in O(1); see cow.Clone.
 func (t *Table) Clone() Table {
-	return Table{View{cow.Clone(t.byTopic), cow.Clone(t.byID), cow.Clone(t.byName), cow.Clone(t.created), cow.Clone(t.deleted)}}
+	return Table{View{cow.Clone(t.byTopic), cow.Clone(t.byID), cow.Clone(t.byName), cow.Clone(t.created), cow.Clone(t.deleted), cow.Clone(t.ordered)}}
 }
 
 // Put adds a queue, or replaces the one of its name.
@@ -137,9 +148,16 @@ func (t *Table) Remove(q *Queue) {
 }
 
 func (t *Table) charge(q *Queue, added int) {
-	if n, _ := cow.Get(t.created, q.Creator.Born); n+added > 0 {
-		cow.Set(&t.created, q.Creator.Born, n+added)
+	count(&t.created, q.Creator.Born, added)
+	if q.Own.Ordered {
+		count(&t.ordered, topicOf(q.Stream, q.Topic), added)
+	}
+}
+
+func count(counts *cow.Map[uint64, int], key uint64, added int) {
+	if n, _ := cow.Get(*counts, key); n+added > 0 {
+		cow.Set(counts, key, n+added)
 	} else {
-		cow.Delete(&t.created, q.Creator.Born)
+		cow.Delete(counts, key)
 	}
 }

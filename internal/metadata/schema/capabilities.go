@@ -60,6 +60,7 @@ var (
 	WholeChanges    = since(Level7, "a new name together with configs or partitions")
 	WholeProtection = since(Level7, "the protection of a topic's schemas and rules of compaction")
 	StreamsByACL    = since(Level7, "managing streams and the credentials of all users by ACLs")
+	SettledKeys     = since(Level7, "a key hash other than kafka and iggy")
 )
 
 // operationNeeds has the operations that the level above LevelServed adds.

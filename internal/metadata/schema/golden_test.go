@@ -226,6 +226,7 @@ func TestOperationNumbers(t *testing.T) {
 		OperationLogin:                 114,
 		OperationClaimConsumer:         116,
 		OperationMirror:                118,
+		OperationSettleKeys:            119,
 		OperationGroupBatch:            117,
 		OperationBalance:               107,
 		OperationAudit:                 108,

@@ -92,6 +92,8 @@ const (
 	OperationGroupBatch Operation = 117
 	// OperationMirror changes a mirror, or what it has copied.
 	OperationMirror Operation = 118
+	// OperationSettleKeys records which hashes the keys of a topic with an ordered queue agree with.
+	OperationSettleKeys Operation = 119
 )
 
 // The changes within a session that Iggy's protocol has no command for.
@@ -185,6 +187,7 @@ var operationNames = map[Operation]string{
 	OperationBackup:                          "backup",
 	OperationRestore:                         "restore",
 	OperationMirror:                          "mirror",
+	OperationSettleKeys:                      "settle keys",
 	OperationNode:                            "change node",
 	OperationReassign:                        "reassign",
 	OperationBalance:                         "balance",

@@ -25,6 +25,8 @@ const (
 	noteStatic = notePrefix + "static."
 	// noteMirrorTier is set, from Level6 on, in a copy whose mirror sets its local retention.
 	noteMirrorTier = notePrefix + "mirror.tier"
+	// noteKeyHashes has, from Level7 on, the KeyHashes that are settled, as a decimal number.
+	noteKeyHashes = notePrefix + "key.hashes"
 )
 
 // ConfigTimestampType says whether consumers get the time of the producer or of the server.

@@ -15,7 +15,7 @@ func OptionLevel(key string) Level { return optionNamed(key).level }
 // the release of that level refuses them. It leaves a malformed block to the other checks.
 func CheckOptionsLevel(block codec.Options, level Level) error {
 	entries, _ := block.Entries()
-	return checkKeysLevel(keysOf(entries), level)
+	return cmp.Or(checkKeysLevel(keysOf(entries), level), checkKeyHashLevel(entries, level))
 }
 
 // CheckLevel is CheckOptionsLevel for the options that the request sets or resets.

@@ -18,7 +18,7 @@ func setKeyHash(o *TopicOptions, v galgo.Value) (bool, error) {
 		o.KeyHash = h
 		return false, nil
 	}
-	return false, wrongKind(v, `"iggy" or "kafka"`)
+	return false, wrongKind(v, `"kafka", "librdkafka", "iggy" or "custom"`)
 }
 
 // SharedKeyHash gives a key the same partition whichever client sends it, because Kafka's clients cannot be told to use another.

@@ -40,7 +40,7 @@ func (k TopicConfigs) CompactsMoreThan(old TopicConfigs) bool {
 // isLower compares a numeric config, or its default, with an earlier one.
 func (k TopicConfigs) isLower(name string, old TopicConfigs) bool {
 	otherwise := NewTopicConfigs(map[string]string{name: cmp.Or(SettingOf(name).Default, strconv.Itoa(galgo.SegmentSizeDefault))})
-	return (k + otherwise).Scaled(name, 1) < (old + otherwise).Scaled(name, 1) // The first line of a name counts.
+	return (k+otherwise).Scaled(name, 1) < (old+otherwise).Scaled(name, 1) // The first line of a name counts.
 }
 
 // careForUnread ranks how surely each limit spares unread messages. The middle rank depends on a setting of the nodes, which the

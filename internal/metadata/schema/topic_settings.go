@@ -117,7 +117,7 @@ var TopicSettings = completed(slices.Concat([]Setting{
 		Effect: "with remote.storage.enable: what each partition keeps on the disks, while they have room"},
 
 	{Option: galgo.OptionKeyHash, level: Level3, set: setKeyHash, get: func(o *TopicOptions) galgo.Value { return galgo.StringValue(o.KeyHash.String()) },
-		Forms: "iggy or kafka", Basic: true},
+		Forms: "kafka, librdkafka, iggy or custom", Basic: true},
 	{Option: galgo.OptionPartitionResizePolicy, level: Level3, set: setResizePolicy, get: getResizePolicy, Forms: "mutable or fixed"},
 	{Option: galgo.OptionReplicas, level: Level3, set: setReplicas, get: getReplicas, Forms: "1, 3, 5 or auto"},
 	{Option: galgo.OptionReplicationFactor, level: Level3, set: setReplicationFactor, get: func(o *TopicOptions) galgo.Value { return galgo.Uint32Value(o.ReplicationFactor) },

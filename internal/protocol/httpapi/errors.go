@@ -93,6 +93,8 @@ var meanings = map[galgo.Code]meaning{
 
 	galgo.CodeTopicMirrored:  {status: http.StatusConflict, reason: "a mirrored topic is read-only until galgo mirror promote", next: "galgo mirror list shows the mirrors and their sources"},
 	galgo.CodeTopicProtected: {status: http.StatusConflict, next: broker.ProtectedAdvice},
+	galgo.CodeJobsUnfinished: {status: http.StatusConflict, next: broker.JobsUnfinishedAdvice},
+	galgo.CodeKeyMisplaced:   {reason: "the topic has key_hash=custom, so only its own producers know the partition of a key", next: "name the partition"},
 
 	galgo.CodeStreamIDNotFound:            missing("stream", "stream_id"),
 	galgo.CodeStreamNameNotFound:          missing("stream", "stream_id"),

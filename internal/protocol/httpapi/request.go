@@ -22,6 +22,8 @@ type Request struct {
 	Session *broker.Session
 	// Client is the client software, as given at login.
 	Client Client
+	// HashesKeys is set by a route before Send, if its split function will place keys.
+	HashesKeys bool
 
 	w          http.ResponseWriter
 	needs      permission.Name // see Route.Needs

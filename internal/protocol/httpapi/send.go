@@ -50,6 +50,7 @@ type sending struct {
 
 type sentPart struct {
 	Stored
+	key            []byte // to add to its messages; may be nil
 	done           bool
 	outcomeUnknown bool                 // a try may have stored it
 	mismatch       *validation.Mismatch // of the last try
@@ -149,7 +150,7 @@ const nothingDone = "; nothing was done"
 // sendRefusal returns the error of a produce request, which lists the partitions that stored their part nevertheless.
 func (r *Request) sendRefusal(code galgo.Code, parts []Part, stored []Stored) *Error {
 	e := r.refusal(code, "")
-	if code == galgo.CodeSchemaMismatch {
+	if code == galgo.CodeSchemaMismatch || code == galgo.CodeKeyMisplaced {
 		e = r.refusal(code, r.attempt.send.explainMismatch(parts)).Advise("correct the message, and send the request again")
 	}
 	if code == partition.KeyReused {
@@ -167,7 +168,7 @@ func (r *Request) sendRefusal(code galgo.Code, parts []Part, stored []Stored) *E
 	return e
 }
 
-// explainMismatch names the message that has failed the schema validation of its topic.
+// explainMismatch names the message that its topic has refused.
 func (s *sending) explainMismatch(parts []Part) string {
 	for i, p := range s.parts {
 		switch m := p.mismatch; {
@@ -187,12 +188,20 @@ func (r *Request) assignParts(into *sending, stream, topic galgo.Identifier, spl
 	if code != galgo.CodeOK {
 		return nil, code
 	}
+	if r.HashesKeys {
+		to.FollowKeys(r.Context(), r.Conn)
+	}
 	a, parts := r.attempt, split(to.Partitioner())
 	if into.keysFailed {
 		return nil, galgo.CodeTransientNotAccepted
 	}
 	s := sending{partitioner: to.Partitioner(), keys: into.keys, encoding: into.encoding, parts: make([]sentPart, len(parts)), number: 1}
 	for i, p := range parts {
+		key, unplaced := to.TakeKey(r.Context(), r.Conn, p.Partitioning)
+		if unplaced != nil {
+			return nil, galgo.CodeKeyMisplaced
+		}
+		s.parts[i].key = key
 		if a.keyed && p.Partitioning.Kind == galgo.PartitioningBalanced {
 			p.Partitioning = galgo.ByKey(a.name[:]) // so that every node chooses the partition that has seen the key
 		}
@@ -237,6 +246,13 @@ func (r *Request) sendParts(parts []Part) (galgo.Code, error) {
 		var err error
 		if batches[i], err = parts[i].Build(); err != nil {
 			return galgo.CodeInvalidCommand, err
+		}
+		if key := s.parts[i].key; key != nil {
+			var code galgo.Code
+			batches[i], code = r.Conn.AddKey(batches[i], key, &r.body.charge)
+			if code != galgo.CodeOK {
+				return code, nil
+			}
 		}
 		if limit := r.Server.Config.MessageBus.MaxMessageSize; len(batches[i]) > broker.PollBatchesMax(int(limit)) {
 			return galgo.CodeInvalidCommand, Coded(galgo.CodeTooBigMessagePayload, "the batch is longer than message_bus.max_message_size, %v", limit).Advise("send less at a time")

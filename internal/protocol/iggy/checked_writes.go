@@ -69,7 +69,7 @@ func (c *conn012) sendChecked(r *request) galgo.Code {
 	case c.redirects(to.Group()):
 		return galgo.CodeNotPrimary
 	}
-	b := broker.Batch{To: to, Records: m.Batch, Number: number, Idempotent: true}
+	b := broker.Batch{To: to, Records: m.Batch, Number: number, Idempotent: true, Keys: c.keyOrigin(m.Partitioning)}
 	topic.CheckSchemas(c.Conn, sender, &b)
 	w := c.sends.begin(r, to, fingerprint{})
 	w.lend(r, &b)

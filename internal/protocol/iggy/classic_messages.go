@@ -21,6 +21,10 @@ func (c *classicConn) send(ctx context.Context, r *classicRequest, m *classic.Se
 	case code != galgo.CodeOK:
 		return code
 	}
+	key, err := to.TakeKey(ctx, c.Conn, m.Partitioning)
+	if err != nil {
+		return codeOf(err, galgo.CodeInvalidCommand)
+	}
 	if r.target == nil {
 		place, code := to.Choose(m.Partitioning)
 		if code != galgo.CodeOK {
@@ -33,6 +37,12 @@ func (c *classicConn) send(ctx context.Context, r *classicRequest, m *classic.Se
 	records, err := m.Messages.AppendBatch(nil, idsFrom(r.firstID))
 	if err != nil {
 		return codeOf(err, galgo.CodeInvalidCommand)
+	}
+	if key != nil {
+		records, code = c.AddKey(records, key, &r.charge)
+		if code != galgo.CodeOK {
+			return code
+		}
 	}
 	if len(records) > broker.PollBatchesMax(int(c.server.options.FrameMax)) {
 		return galgo.CodeTooBigMessagePayload

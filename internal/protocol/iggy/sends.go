@@ -276,7 +276,7 @@ func (w *write) forget() {
 
 // respondToWrite responds to a produce request or an offset write.
 func (c *conn) respondToWrite(head *wire.RequestHeader, w *write, o outcome) {
-	if o.code == galgo.CodeSchemaMismatch && w.mismatch != nil {
+	if wire.NamesRecord(o.code) && w.mismatch != nil {
 		h := wire.ReplyTo(head, o.code)
 		h.Client, h.Op = c.transportID(), uint64(w.mismatch.Record)
 		c.push(&h, []byte(w.mismatch.Reason), nil, nil)

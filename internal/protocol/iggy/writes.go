@@ -1,6 +1,8 @@
 package iggy
 
 import (
+	"context"
+
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
@@ -60,6 +62,17 @@ func (c *conn) send(r *request) galgo.Code {
 			return galgo.CodeOK
 		}
 	}
+	key, err := to.TakeKey(context.Background(), c.Conn, m.Partitioning)
+	if err != nil {
+		return codeOf(err, galgo.CodeInvalidCommand)
+	}
+	if key != nil {
+		m.Batch, code = c.AddKey(m.Batch, key, &r.charge)
+		if code != galgo.CodeOK {
+			return code
+		}
+		sent = m.Batch
+	}
 	place, code := to.Choose(m.Partitioning)
 	if code != galgo.CodeOK {
 		return missingTarget(code)
@@ -67,17 +80,25 @@ func (c *conn) send(r *request) galgo.Code {
 	if idempotent && c.server.broker.HasBetterRoute(place.Group()) {
 		r.replyContext = wire.ContextSpread
 	}
-	b := broker.Batch{To: place, Records: m.Batch, Number: r.Request, Idempotent: idempotent}
+	b := broker.Batch{To: place, Records: m.Batch, Number: r.Request, Idempotent: idempotent, Keys: c.keyOrigin(m.Partitioning)}
 	to.CheckSchemas(c.Conn, r.session, &b) // while the records are not compressed
 	w := c.sends.begin(r, place, seen)
 	if c.throttleNotices {
 		w.mismatch = b.Verdict.Mismatch
 	}
-	if !sent.IsCompressed() {
+	if !sent.IsCompressed() && key == nil {
 		w.lend(r, &b)
 	}
 	c.Send(r.session, to.KeepCompressed(b, sent), w.sent)
 	return galgo.CodeOK
+}
+
+// keyOrigin tells Iggy's SDKs from galgo's client, which sends the keys that it hashes.
+func (c *conn) keyOrigin(p galgo.Partitioning) broker.KeyOrigin {
+	if p.Kind == galgo.PartitioningPartition && !c.throttleNotices {
+		return broker.KeysMayBeHidden
+	}
+	return broker.KeysOfGalgo
 }
 
 func codeOf(err error, otherwise galgo.Code) galgo.Code {

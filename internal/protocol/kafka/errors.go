@@ -30,6 +30,8 @@ var kafkaErrors = map[galgo.Code]*kerr.Error{
 	galgo.CodeTransientNotAccepted:     kerr.NotLeaderForPartition,
 	galgo.CodeTransientNotCommitted:    kerr.RequestTimedOut,
 	galgo.CodeSchemaMismatch:           kerr.InvalidRecord,
+	galgo.CodeKeyMisplaced:             kerr.InvalidRecord,
+	galgo.CodeJobsUnfinished:           kerr.PolicyViolation,
 	galgo.CodeTopicMirrored:            kerr.PolicyViolation,
 	galgo.CodeTopicProtected:           kerr.PolicyViolation,
 	galgo.CodeInvalidOffset:            kerr.OffsetOutOfRange,

@@ -50,7 +50,7 @@ func (d *delivery) start(to *destination, raw []byte) {
 	parsed := parsedBatch{delivery: d}
 	p, b := &parsed.produced, &parsed.batch
 	err := p.Parse(raw)
-	b.ClientID = r.clientID
+	b.ClientID, b.Keys = r.clientID, broker.KeysOfPartitioner
 	if p.Producer >= 0 {
 		var full error
 		if d.ticket, b.Follows, full = r.link.unconfirmed.add(to.hash, to.name.index, p); full != nil {
@@ -236,8 +236,8 @@ func (d *delivery) finish() {
 		if d.timed != nil {
 			d.readAppendTime(d.base + reply.Base)
 		}
-	case galgo.CodeSchemaMismatch:
-		d.refuseMismatch()
+	case galgo.CodeSchemaMismatch, galgo.CodeKeyMisplaced:
+		d.refuseMismatch(reply.Code)
 	case partition.CodeGap:
 		d.refuse(kerr.OutOfOrderSequenceNumber, "the batch's sequence number does not follow the producer's previous batch")
 	case partition.CodeFenced:

@@ -8,14 +8,11 @@ import (
 	"galgo/internal/broker"
 )
 
-// screenSchemas has the conversion compare the ids of the records with those that their topic knows, while it has them
+// screenSchemas has the conversion compare the ids and keys of the records with what their topic demands, while it has them
 // decompressed anyway.
 func (p *parsedBatch) screenSchemas() {
-	if !p.produced.MayNeedSchemas {
-		return
-	}
-	if rules := p.of.conn.SchemaRules(p.batch.To); rules != nil {
-		p.produced.Screen = rules
+	if screen := p.of.conn.ScreenOf(p.batch.To, p.produced.MayNeedSchemas); screen != nil {
+		p.produced.Screen = screen
 	}
 }
 
@@ -39,9 +36,9 @@ func (p *parsedBatch) checkSchemas() bool {
 	return true
 }
 
-func (d *delivery) refuseMismatch() {
+func (d *delivery) refuseMismatch(code galgo.Code) {
 	m := d.verdict.Mismatch
 	d.refuse(kerr.InvalidRecord, m.Error())
 	d.response.ErrorRecords = []kmsg.ProduceResponseTopicPartitionErrorRecord{{RelativeOffset: int32(m.Record), ErrorMessage: &m.Reason}}
-	d.of.outcome = galgo.CodeSchemaMismatch
+	d.of.outcome = code
 }

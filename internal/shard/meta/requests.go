@@ -119,6 +119,9 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	case schema.OperationClaimConsumer:
 		_, err := metadata.DecodeConsumerClaim(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil
+	case schema.OperationSettleKeys:
+		_, err := metadata.DecodeKeySettlement(req.Body)
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level().CheckOperation(req.Operation) != nil
 	case schema.OperationLogin:
 		_, err := metadata.DecodeLoginOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil
@@ -259,7 +262,8 @@ func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Response {
 		refusal, refused = responseOfLogin(out.Login)
 	case schema.OperationLogout, schema.OperationDetach, schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart,
 		schema.OperationRaiseLevel, schema.OperationReportSessions, schema.OperationBackup, schema.OperationRestore, schema.OperationNode, schema.OperationReassign,
-		schema.OperationBalance, schema.OperationAudit, schema.OperationTransaction, schema.OperationLogin, schema.OperationClaimConsumer, schema.OperationMirror:
+		schema.OperationBalance, schema.OperationAudit, schema.OperationTransaction, schema.OperationLogin, schema.OperationClaimConsumer, schema.OperationMirror,
+		schema.OperationSettleKeys:
 	default:
 		refusal, refused = responseOf(out.Verdict, op)
 	}

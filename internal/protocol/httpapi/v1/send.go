@@ -129,6 +129,7 @@ func (in *sendInput) read(schemas *sendSchemas) (_ *sending, err error) {
 	if err = in.decode(s, in.body); err == nil && len(s.messages) == 0 {
 		err = httpapi.Invalid("", "the body has no message")
 	}
+	in.r.HashesKeys = slices.ContainsFunc(s.messages, func(m outgoing) bool { return s.isHashed(&m) })
 	return s, err
 }
 
@@ -251,6 +252,9 @@ func (r *request) store(s *sending) error {
 			}
 			split = withCopies
 		}
+		if unplaced := partitioner.KeyHash.CheckPlaces(partitioner.Partitions); unplaced != nil && s.hashesValues() {
+			spread.refusal = r.Refusal(galgo.CodeKeyMisplaced)
+		}
 		for _, id := range ids {
 			messages, to := split[id], partitioningOf(r, id, partitioner)
 			out = append(out, sentPart{Count: len(messages)})
@@ -277,6 +281,16 @@ func (r *request) store(s *sending) error {
 		response["note"] = note
 	}
 	return r.JSON(http.StatusOK, response)
+}
+
+// isHashed reports whether the key of a message chooses its partition.
+func (s *sending) isHashed(m *outgoing) bool {
+	return cmp.Or(s.to.Kind, m.to.Kind) == galgo.PartitioningKey
+}
+
+// hashesValues leaves out tombstones, which find their keys under any partitioner.
+func (s *sending) hashesValues() bool {
+	return slices.ContainsFunc(s.messages, func(m outgoing) bool { return s.isHashed(&m) && !s.isHashedTombstone(&m) })
 }
 
 // positionOf returns the index of the first message of the request that has the same content.

@@ -1,7 +1,6 @@
 package v1
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -24,7 +23,7 @@ type tombstoneSpread struct {
 }
 
 func (s *sending) isHashedTombstone(m *outgoing) bool {
-	return cmp.Or(s.to.Kind, m.to.Kind) == galgo.PartitioningKey && record.IsTombstone(m.Payload, m.UserHeaders)
+	return s.isHashed(m) && record.IsTombstone(m.Payload, m.UserHeaders)
 }
 
 func (r *request) planTombstones(s *sending, to broker.Partitioner) (spread tombstoneSpread) {

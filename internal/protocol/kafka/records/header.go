@@ -88,7 +88,7 @@ type Produced struct {
 	Bounds         Bounds
 	StoredCodec    compression.Codec
 	Frames         bool   // uncompressed records must become frames, as those of a part of a batch must
-	MayNeedSchemas bool   // the topic may have a Screen
+	MayNeedSchemas bool   // the topic may validate schemas
 	Screen         Screen // may be nil
 
 	// HasUnknown is where the caller keeps Decoder.HasUnknown.

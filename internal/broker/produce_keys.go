@@ -1,0 +1,214 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"galgo"
+	"galgo/internal/broker/validation"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/record"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
+)
+
+// An ordered queue knows a key only within a partition. So in its topic all keys must agree with one hash, which the first of
+// them settle; see metadata.KeySettlement.
+
+// KeyOrigin says what else a protocol knows about the keys of a batch.
+type KeyOrigin uint8
+
+const (
+	// KeysOfGalgo may include tombstones that follow their keys to the other partitions of a compacted topic.
+	KeysOfGalgo KeyOrigin = iota
+	// KeysOfPartitioner have all been placed by the partitioner of a client library.
+	KeysOfPartitioner
+	// KeysMayBeHidden come from an SDK of Iggy that hashes a key itself, and sends only the partition.
+	KeysMayBeHidden
+	// KeysUnchecked are placed by a rule of the server, as dead letters are by their own partition. Nobody could act on a refusal.
+	KeysUnchecked
+)
+
+// KeyHash is fetch.Fetcher.KeyHash for a topic that the query has found.
+func (q *Query) KeyHash(t *metadata.Topic) galgo.KeyHash {
+	return q.conn.fetcher.KeyHash(q.ctx, q.view, t)
+}
+
+// FollowKeys has Partitioner and Choose use the hash that the keys of the topic have. A send with keys calls it first.
+func (d *Destination) FollowKeys(ctx context.Context, c *Conn) {
+	d.hash = c.fetcher.KeyHash(ctx, d.view, d.topic)
+}
+
+// TakeKey prepares Choose for a batch of one of Iggy's protocols. It returns the key to store in its messages, or nil.
+func (d *Destination) TakeKey(ctx context.Context, c *Conn, p galgo.Partitioning) ([]byte, error) {
+	if p.Kind != galgo.PartitioningKey || !d.view.StoresKeys(d.topic) {
+		return nil, nil
+	}
+	d.FollowKeys(ctx, c)
+	return p.Key, d.hash.CheckPlaces(d.topic.Partitions)
+}
+
+// AddKey is record.WithKey for a valid batch that is not compressed. It raises charge to the memory for both.
+func (c *Conn) AddKey(b batch.Batch, key []byte, charge *int64) (batch.Batch, galgo.Code) {
+	size := len(b) + int(b.MessageCount())*record.KeySize(key)
+	if size > PollBatchesMax(int(c.broker.options.ResponseMax)) {
+		return nil, galgo.CodeTooBigMessagePayload
+	}
+	more := max(min(int64(len(b)+size), c.broker.options.ByteBudget)-*charge, 0)
+	if !c.broker.acquireMore(more) {
+		return nil, galgo.CodeTransientNotAccepted
+	}
+	*charge += more
+	keyed, err := batch.Append(make([]byte, 0, size), record.WithKey(batch.AppendMessages(nil, b), key))
+	code, _ := galgo.CodeOf(err)
+	return keyed, code
+}
+
+// keyRule is what a partition demands of keys. Its topic is nil if that is nothing.
+type keyRule struct {
+	topic     *metadata.Topic
+	partition uint32
+	hashes    schema.KeyHashes
+	settled   bool
+}
+
+func keyRuleOf(view *metadata.View, to PartitionRef) (rule keyRule) {
+	if !view.Queues().HasOrdered(to.Stream, to.Topic) {
+		return rule
+	}
+	t, err := view.Topic(galgo.NumericID(to.Stream), galgo.NumericID(to.Topic))
+	if err == nil && view.ChecksKeys(t) && to.Partition < t.Partitions {
+		rule.topic, rule.partition = t, to.Partition
+		rule.hashes, rule.settled = t.Options.SettledHashes()
+	}
+	return rule
+}
+
+func (r *keyRule) fitting(s schema.KeyHashes, key []byte) schema.KeyHashes {
+	return s.Fitting(key, r.partition, r.topic.Partitions)
+}
+
+// keyFit is the result of comparing a batch with a keyRule.
+type keyFit struct {
+	hashes schema.KeyHashes // that are left
+	last   int              // the record that has left none
+	hidden bool             // its producer has sent no key, and may have hashed one
+}
+
+func (r *keyRule) fit(b *Batch) (keyFit, error) {
+	f := keyFit{hashes: r.hashes, hidden: b.Keys == KeysMayBeHidden}
+	anyTombstones := b.Keys == KeysOfGalgo && r.topic.Options.Configs.Compacted()
+	err := validation.EachKey(b.Records, func(index int, key []byte, isTombstone bool) bool {
+		f.hidden = f.hidden && key == nil
+		if isTombstone && anyTombstones {
+			return true
+		}
+		if f.hashes = r.fitting(f.hashes, key); f.hashes.IsEmpty() {
+			f.last = index
+		}
+		return !f.hashes.IsEmpty()
+	})
+	if f.hidden && !f.hashes.Has(galgo.KeyHashIggy) {
+		f.hashes = 0
+	}
+	return f, err
+}
+
+// settleTries allows for a settlement that another change of the topic has overtaken.
+const settleTries = 3
+
+// findMisplaced returns the first record of a batch that would give its key a second partition. If the batch rules out some of
+// the hashes that its topic may have, it has that recorded first.
+func (c *Conn) findMisplaced(ctx context.Context, s *Session, b *Batch) (*validation.Mismatch, galgo.Code) {
+	for try := range settleTries {
+		view := c.broker.backend.View()
+		rule := keyRuleOf(view, b.To)
+		if rule.topic == nil || b.Keys == KeysUnchecked {
+			return nil, galgo.CodeOK
+		}
+		fit, err := rule.fit(b)
+		switch {
+		case err != nil:
+			return nil, galgo.CodeInvalidFormat
+		case fit.hashes == rule.hashes && (rule.settled || !fit.hidden):
+			return nil, galgo.CodeOK
+		case !fit.hashes.IsEmpty():
+			if !c.settleKeys(ctx, s, view, &rule, &fit) {
+				return nil, galgo.CodeTransientNotAccepted
+			}
+		case try > 0:
+			e, _ := entryOf(view, b.To.Stream, b.To.Topic)
+			m := &validation.Mismatch{Record: fit.last, Reason: rule.explain(e.FullName(), &fit, b.Keys)}
+			c.Warn("a batch is refused, because an ordered queue would lose the order of a key", slog.String("reason", m.Reason))
+			return m, galgo.CodeKeyMisplaced
+		case !c.Refresh(ctx): // The refusal is final, and another node may just have changed the topic.
+			return nil, galgo.CodeTransientNotAccepted
+		}
+	}
+	return nil, galgo.CodeTransientNotAccepted
+}
+
+// settleKeys proposes what a batch says about the hashes of its topic, and waits until this node has applied that. The keys that
+// the topic has already go first, unless they agree with no hash: then they are a problem in the status.
+func (c *Conn) settleKeys(ctx context.Context, s *Session, view *metadata.View, rule *keyRule, fit *keyFit) bool {
+	t, own := rule.topic, c.Fork(c.Protocol) // Another goroutine of the connection may be reading.
+	k := metadata.KeySettlement{Stream: t.Stream, Topic: t.ID, CreatedAt: t.CreatedAt, Partitions: t.Partitions, Found: rule.hashes, Fitting: fit.hashes}
+	c.waiter.Flush()
+	if !rule.settled {
+		if len(own.QueryNode(ctx, s).awaitBarriers(t, nil)) > 0 {
+			return false
+		}
+		switch sample := own.fetcher.SampleKeys(ctx, view, t); {
+		case !sample.Complete:
+			return false
+		case fit.hidden && !sample.HasKeys:
+			k.Found = schema.OnlyKeyHash(galgo.KeyHashIggy) | schema.HiddenKeys
+			e, _ := entryOf(view, t.Stream, t.ID)
+			c.Warn("ordered queues run one job of a partition at a time, because Iggy's SDK does not send the key that it hashes; give each message the header galgo.key, and create the queues again",
+				slog.String("topic", e.FullName()))
+		case !sample.Fitting.IsEmpty():
+			k.Found = sample.Fitting
+		}
+	}
+	reply, ok := own.propose(ctx, metadata.Request{Operation: schema.OperationSettleKeys, Body: k.Encode()}, nil)
+	return ok && reply.Outcome == metadata.OutcomeReply && own.Reach(ctx, reply.Op)
+}
+
+// producerSettings says how a producer gets the hash with each name.
+var producerSettings = map[string]string{
+	"kafka": "in librdkafka and confluent-kafka set partitioner=murmur2_random, in KafkaJS Partitioners.DefaultPartitioner, and in Java no partitioner.class",
+	"librdkafka": "in librdkafka and confluent-kafka leave partitioner at consistent_random; in KafkaJS (createPartitioner) and Java (partitioner.class) " +
+		"choose the partition CRC32(key) % partitions; or give the producers with librdkafka partitioner=murmur2_random, and the topic --key-hash kafka",
+	"iggy": "in KafkaJS (createPartitioner), Java (partitioner.class) and librdkafka (partitioner_cb) choose the partition XXH32(key) % partitions",
+}
+
+// explain leaves out the key, because the log gets the text too.
+func (r *keyRule) explain(topic string, fit *keyFit, origin KeyOrigin) string {
+	hash, count := r.topic.Options.KeyHash, r.topic.Partitions
+	if fit.hidden {
+		return fmt.Sprintf("topic %q has an ordered queue and keys with the hash %v, and this SDK has its own hash, and sends no key; use its HTTP transport, "+
+			"or name the partition by the topic's hash and give each message the header galgo.key", topic, hash)
+	}
+	remedy := producerSettings[hash.String()]
+	switch {
+	case !r.settled:
+		return fmt.Sprintf("topic %q has an ordered queue, and no hash that galgo knows puts the keys of the batch into partition %d of %d; leave the partition "+
+			"to the client's default, or declare a partitioner of your own: galgo topic update %[1]s --key-hash custom", topic, r.partition, count)
+	case origin != KeysOfPartitioner:
+		remedy = "name no partition, or the one that this hash gives"
+	}
+	return fmt.Sprintf("topic %q has an ordered queue and keys with the hash %v, by which this key is not in partition %d of %d; %s. Restart a producer that "+
+		"has not noticed new partitions. Declare a partitioner of your own with galgo topic update %[1]s --key-hash custom", topic, hash, r.partition, count, remedy)
+}
+
+// probeOfMisplaced gives the reply to a probe the code of the batch that it stands for.
+func probeOfMisplaced(done func(partition.SendReply)) func(partition.SendReply) {
+	return func(reply partition.SendReply) {
+		if reply.Code == galgo.CodeSchemaMismatch {
+			reply.Code = galgo.CodeKeyMisplaced
+		}
+		done(reply)
+	}
+}

@@ -1,0 +1,113 @@
+package schema
+
+import (
+	"maps"
+	"strconv"
+
+	"galgo"
+)
+
+// KeyHashes is a set of hashes, with bit n for galgo.KeyHash n. A single key often has the same partition under several, so
+// a topic's keys narrow the set down one by one. As long as one hash is left, no key has two partitions. The bits are stored.
+type KeyHashes uint8
+
+const (
+	// AllKeyHashes are those that galgo can compute.
+	AllKeyHashes KeyHashes = 1<<galgo.KeyHashCustom - 1
+	// HiddenKeys is no hash. It says that the producers hash keys which they do not send, so that ordered queues must take
+	// all messages of a partition for those of one key.
+	HiddenKeys KeyHashes = 1 << 7
+)
+
+// OnlyKeyHash returns the set of one hash.
+func OnlyKeyHash(h galgo.KeyHash) KeyHashes { return 1 << h }
+
+// Has reports whether a hash is in the set.
+func (s KeyHashes) Has(h galgo.KeyHash) bool { return s&OnlyKeyHash(h) != 0 }
+
+// IsEmpty reports whether no hash is left.
+func (s KeyHashes) IsEmpty() bool { return s&AllKeyHashes == 0 }
+
+// Fitting returns the set without the hashes that give a key another of count partitions. An empty key fits all, because
+// librdkafka sends it to any partition.
+func (s KeyHashes) Fitting(key []byte, partition, count uint32) KeyHashes {
+	for h := range galgo.KeyHashCustom {
+		if len(key) > 0 && s.Has(h) && h.Partition(key, count) != partition {
+			s &^= OnlyKeyHash(h)
+		}
+	}
+	return s
+}
+
+// Choose returns a hash of the set. That is the preferred one if the set has it, or is empty.
+func (s KeyHashes) Choose(preferred galgo.KeyHash) galgo.KeyHash {
+	if s.Has(preferred) || s.IsEmpty() {
+		return preferred
+	}
+	for h := galgo.KeyHashIggy + 1; h < galgo.KeyHashCustom; h++ { // Iggy's comes last, because its SDKs rarely store keys.
+		if s.Has(h) {
+			return h
+		}
+	}
+	return galgo.KeyHashIggy
+}
+
+// SettledHashes returns the hashes that new keys may have. Until keys or an update have settled them, those are all.
+func (o *TopicOptions) SettledHashes() (_ KeyHashes, settled bool) {
+	text, noted := o.Configs.Lookup(noteKeyHashes)
+	if !noted {
+		return AllKeyHashes, false
+	}
+	n, _ := strconv.ParseUint(text, 10, 8)
+	if s := KeyHashes(n); s.Has(o.KeyHash) {
+		return s, true
+	}
+	return OnlyKeyHash(o.KeyHash), true // A mirror has changed the option since.
+}
+
+// WithSettledHashes returns the options with a set that is not empty, and with a KeyHash from it.
+func (o TopicOptions) WithSettledHashes(s KeyHashes) (TopicOptions, error) {
+	if h := s.Choose(o.KeyHash); h != o.KeyHash {
+		i, _ := optionIndex(galgo.OptionKeyHash)
+		o.KeyHash = h
+		o.send(i, galgo.StringValue(h.String()))
+	}
+	o.Configs = o.Configs.with(noteKeyHashes, strconv.Itoa(int(s)))
+	return o, o.Configs.CheckSize()
+}
+
+// Unsettled returns the options of a topic whose keys are no longer checked.
+func (o TopicOptions) Unsettled() TopicOptions {
+	configs := maps.Collect(o.Configs.All)
+	delete(configs, noteKeyHashes)
+	o.Configs = NewTopicConfigs(configs)
+	return o
+}
+
+// DeclaringHash returns the options as they replace old ones. A hash that an update has chosen is settled, whatever the
+// earlier keys have, because the producers are about to change.
+func (o TopicOptions) DeclaringHash(old *TopicOptions, level Level) TopicOptions {
+	if o.KeyHash == old.KeyHash || !level.Has(SettledKeys) {
+		return o
+	}
+	declared, tooLong := o.WithSettledHashes(OnlyKeyHash(o.KeyHash))
+	if tooLong != nil || o.KeyHash == galgo.KeyHashCustom {
+		return o.Unsettled()
+	}
+	return declared
+}
+
+// HasKeyHash reports whether all nodes of a cluster at this level know a hash.
+func (l Level) HasKeyHash(h galgo.KeyHash) bool {
+	return h == galgo.KeyHashIggy || h.String() == SharedKeyHash || l.Has(SettledKeys)
+}
+
+func checkKeyHashLevel(options []galgo.Header, level Level) error {
+	for _, e := range options {
+		h, _ := galgo.ParseKeyHash(string(e.Value.Data))
+		if string(e.Key.Data) == galgo.OptionKeyHash && !level.HasKeyHash(h) {
+			return galgo.Errorf(galgo.CodeInvalidOptionValue, "%s", SettledKeys.Refusal())
+		}
+	}
+	return nil
+}
