@@ -49,3 +49,30 @@ func FuzzTopicAlteration(f *testing.F) {
 	f.Add(a.Append(nil))
 	f.Fuzz(func(t *testing.T, body []byte) { encodesBack(t, body, DecodeTopicAlteration) })
 }
+
+func TestAnAlterationRenamesOnlyIfAllOfItSucceeds(t *testing.T) {
+	r := beganAt(t, schema.LevelKnown)
+	stream := galgo.NamedID("s")
+	r.must(schema.OperationCreateStream, schema.CreateStreamRequest{Name: "s"}.Append(nil))
+	r.must(schema.OperationCreateConfiguredTopic, ConfiguredTopic{Stream: stream, Partitions: 1, Name: "t", Options: schema.DefaultTopicOptions()}.Append(nil))
+	partitionsOf := func(name string) uint32 {
+		found, err := r.m.View().Topic(stream, galgo.NamedID(name))
+		if err != nil {
+			return 0
+		}
+		return found.Partitions
+	}
+	old, _ := r.m.View().Topic(stream, galgo.NamedID("t"))
+	a := old.Altered(old.Options, 2)
+	a.Name, a.Partitions = "u", 7
+	r.wantCode(galgo.CodeTransientNotAccepted, schema.OperationAlterTopic, a.Append(nil))
+	if partitionsOf("t") != 1 || partitionsOf("u") != 0 {
+		t.Fatalf("after a refusal t has %d partitions and u has %d, want 1 and none", partitionsOf("t"), partitionsOf("u"))
+	}
+	a.Partitions = 1
+	encodesBack(t, a.Append(nil), DecodeTopicAlteration)
+	r.must(schema.OperationAlterTopic, a.Append(nil))
+	if partitionsOf("t") != 0 || partitionsOf("u") != 3 {
+		t.Fatalf("t has %d partitions and u has %d, want none and 3", partitionsOf("t"), partitionsOf("u"))
+	}
+}
