@@ -75,7 +75,7 @@ func (b *Bench) Prepare(ctx context.Context, options []galgo.Header) (made bool,
 		return false, err
 	}
 	spec := client.TopicSpec{Name: b.cfg.Topic, Partitions: b.cfg.Partitions, Options: options}
-	_, err = b.admin.CreateTopic(ctx, b.stream, spec)
+	_, err = b.admin.Admin().CreateTopicIn(ctx, b.stream, spec)
 	if err != nil && !b.tolerates(err, galgo.CodeTopicNameAlreadyExists) {
 		return made, err
 	}
