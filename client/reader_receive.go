@@ -195,9 +195,9 @@ func (r *Reader) advance(p *readerPartition, x *fetchTarget) {
 
 // restart reads a partition from its beginning after a purge.
 func (r *Reader) restart(old *readerPartition, l *wire.Location) {
-	lost, t := &LostError{TopicPartition: old.name(), Offset: old.next, Count: l.Purged, Purged: true}, old.topic
-	unread := l.Purged > 0
-	if l.Purged == wire.PurgedUnknown || l.Incarnation == old.incarnation {
+	lost, t := &LostError{TopicPartition: old.name(), Offset: old.next, Count: l.Lost, Purged: true}, old.topic
+	unread := l.Lost > 0
+	if l.Lost == wire.PurgedUnknown || l.Incarnation == old.incarnation {
 		// A partition that has been empty on this connection is not reported, or each purge of a topic with an unused
 		// partition would be.
 		lost.Count, unread = 0, old.end > 0 || old.checkedOn != r.client.calls.pending.connection()

@@ -81,7 +81,7 @@ func (t *readerTopic) startIn(id uint32, l *wire.Location) (offset uint64, confi
 	case l.Commit != wire.NoCommit:
 		return l.Commit, false
 	case !known, b.incarnation != l.Incarnation, t.cfg.Start.kind <= atBeginning, t.cfg.Group != "" && !t.first:
-		return l.First, false
+		return l.First - min(l.Lost, l.First), false // The first fetch reports what the group has lost.
 	}
 	return b.start, true
 }

@@ -111,6 +111,7 @@ type PollRequest struct {
 	Uploads      bool   // See partition.PollRequest. Count must be 0.
 	Uncommitted  bool   // See partition.PollRequest.
 	EarlyCommits bool   // See partition.PollRequest. A node without the partition ignores it.
+	SkipRemains  bool   // See partition.PollRequest.
 	Count        uint32
 	Bytes        int             // The limit on the size of the batches. 0 means the size of a frame.
 	Plan         *partition.Plan // The node fills it in, and owns it until done is called.

@@ -53,7 +53,7 @@ func (q *Query) Compaction(t *metadata.Topic) *TopicCompaction {
 		if c.Uncompacted += one.Uncompacted; one.CompactedAt.After(c.CompactedAt) {
 			c.CompactedAt = one.CompactedAt
 		}
-		c.Partitions = append(c.Partitions, PartitionCompaction{p.ID, f.FirstOffset, one})
+		c.Partitions = append(c.Partitions, PartitionCompaction{p.ID, f.AfterRemains(), one})
 	}
 	return c
 }

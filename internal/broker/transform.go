@@ -51,7 +51,7 @@ func (q *Query) Transform(r adminapi.TransformRequest) (adminapi.TransformResult
 	}
 	position, err := t.position()
 	stats := t.StatsOf(t.source)
-	return adminapi.TransformResult{TransformPosition: position, First: stats.IntactFrom(stats.FirstOffset)}, err
+	return adminapi.TransformResult{TransformPosition: position, First: stats.IntactFrom(stats.AfterRemains())}, err
 }
 
 func (t *transformation) findSource() error {

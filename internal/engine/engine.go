@@ -295,6 +295,19 @@ func (e *Engine) FirstOffset(group uint64) (first uint64, remote bool) {
 	return stats.FirstOffset, stats.Remote
 }
 
+// youngPartition is the age, in µs, up to which a partition is taken to have lost nothing. Its replicas may still be starting.
+const youngPartition = 5_000_000
+
+// startOfNewGroup implements meta.Config.FirstOffset. A mirror's copy may yet begin at any offset.
+func (e *Engine) startOfNewGroup(p *metadata.Partition, now uint64) uint64 {
+	stats, exists := e.Stats(p.Group)
+	isCurrent := exists && !stats.Unknown && !stats.Behind && !stats.CatchingUp && stats.Generation == p.PurgeGeneration
+	if e.View().IsMirroredGroup(p.Group) || !isCurrent && now >= p.CreatedAt+youngPartition {
+		return metadata.UnknownStart
+	}
+	return stats.AfterRemains()
+}
+
 // AwaitStats implements backend.Backend.
 func (e *Engine) AwaitStats(group uint64, done func(ok bool)) {
 	if e.Locator.IsRemote(group) {
@@ -430,7 +443,7 @@ func (e *Engine) poll(req backend.PollRequest, done func(backend.PollReply)) {
 func partitionPoll(req backend.PollRequest) partition.PollRequest {
 	return partition.PollRequest{
 		Kind: req.Kind, Key: req.Key, Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes, Below: req.Below,
-		Uncommitted: req.Uncommitted, EarlyCommits: req.EarlyCommits, Uploads: req.Uploads,
+		Uncommitted: req.Uncommitted, EarlyCommits: req.EarlyCommits, Uploads: req.Uploads, SkipRemains: req.SkipRemains,
 	}
 }
 

@@ -3,6 +3,7 @@ package engine
 import (
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
@@ -28,6 +29,7 @@ func (l *Locator) poll(req backend.PollRequest, done func(backend.PollReply)) {
 	if req.Uploads {
 		what = backend.ReadUploads
 	}
+	req.SkipRemains = req.SkipRemains && l.engine.View().Level().Has(schema.ReportedLosses) // The previous release refuses the flag.
 	l.read(backend.Read{What: what, PollRequest: req}, func(r backend.ReadResult) {
 		p, exists := l.engine.View().PartitionOf(req.Group)
 		if !exists || r.Outcome != backend.ReadServed {

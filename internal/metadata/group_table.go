@@ -21,8 +21,9 @@ type groupTable struct {
 	subscriptions   cow.Map[string, groupKey]   // the groups that have a Subscription, by subscriptionKey
 	coordinatorMade cow.Map[topicKey, uint32]   // the number of groups with OriginCoordinator in each topic
 	unused          cow.Map[groupKey, struct{}] // see View.IsUnusedCopy
-	owned           int                         // the partitions that have an owner, summed over all groups
-	withCreator     int                         // the groups that have a Creator
+	starts          groupStarts
+	owned           int // the partitions that have an owner, summed over all groups
+	withCreator     int // the groups that have a Creator
 	// edition is raised with each change of subscriptions; see subscriptionKeys.
 	edition uint64
 }
@@ -36,6 +37,7 @@ func newGroupTable() groupTable {
 		subscriptions:   cow.New[string, groupKey](),
 		coordinatorMade: cow.New[topicKey, uint32](),
 		unused:          cow.New[groupKey, struct{}](),
+		starts:          groupStarts{lists: cow.New[groupKey, []Start]()},
 		edition:         1,
 	}
 }
@@ -43,7 +45,7 @@ func newGroupTable() groupTable {
 func (gt *groupTable) copied() groupTable {
 	return groupTable{
 		cow.Clone(gt.records), cow.Clone(gt.names), cow.Clone(gt.memberships),
-		cow.Clone(gt.revoking), cow.Clone(gt.subscriptions), cow.Clone(gt.coordinatorMade), cow.Clone(gt.unused), gt.owned, gt.withCreator, gt.edition,
+		cow.Clone(gt.revoking), cow.Clone(gt.subscriptions), cow.Clone(gt.coordinatorMade), cow.Clone(gt.unused), gt.starts.copied(), gt.owned, gt.withCreator, gt.edition,
 	}
 }
 
@@ -67,6 +69,7 @@ func (gt *groupTable) remove(g *ConsumerGroup) {
 	cow.Delete(&gt.subscriptions, subscriptionKey(g))
 	gt.edition++
 	cow.Delete(&gt.unused, g.key())
+	gt.starts.remove(g.key())
 	if g.madeByCoordinator() {
 		gt.countCoordinatorMade(g.topicKey(), -1)
 	}

@@ -9,7 +9,7 @@ import (
 
 // The handlers that create and delete consumer groups. group_owner.go and group_control.go have the rules of access.
 
-func (m *Machine) createConsumerGroup(c call, req schema.CreateGroupRequest) result {
+func (m *Machine) createConsumerGroup(c call, req groupCreation) result {
 	s := &m.s
 	old, code := s.catalog.topic(req.Stream, req.Topic)
 	if code != galgo.CodeOK {
@@ -32,6 +32,9 @@ func (m *Machine) createConsumerGroup(c call, req schema.CreateGroupRequest) res
 		return rejected(galgo.CodeError)
 	}
 	g := s.addConsumerGroup(old, req.Name, s.creatorOf(req.Name, s.users.actorOf(c.user)))
+	if req.hasStarts {
+		s.keepStarts(g, req.starts)
+	}
 	return result{payload: schema.ConsumerGroupDetails{GroupInfo: GroupInfo(old, g)}.Append(nil)}
 }
 

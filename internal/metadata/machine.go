@@ -170,6 +170,8 @@ func (m *Machine) Apply(in Input) Output {
 		return m.s.applyConsumerClaim(decoded(&in, DecodeConsumerClaim))
 	case schema.OperationSettleKeys:
 		return m.s.settleKeys(decoded(&in, DecodeKeySettlement))
+	case schema.OperationMoveGroupStart:
+		return m.s.moveGroupStart(decoded(&in, DecodeStartChange))
 	case schema.OperationLogin:
 		return m.s.applyLoginOp(decoded(&in, DecodeLoginOp))
 	case schema.OperationRegister:
@@ -355,7 +357,7 @@ func (m *Machine) handler(in *Input) func(call) result {
 	case schema.OperationDeletePartitions:
 		return func(c call) result { return m.deletePartitions(c, decoded(in, schema.DecodePartitionsRequest)) }
 	case schema.OperationCreateConsumerGroup:
-		return func(c call) result { return m.createConsumerGroup(c, decoded(in, schema.DecodeCreateGroupRequest)) }
+		return func(c call) result { return m.createConsumerGroup(c, decoded(in, decodeGroupCreation)) }
 	case schema.OperationDeleteConsumerGroup:
 		return func(c call) result { return m.deleteConsumerGroup(c, decoded(in, schema.DecodeGroupRequest)) }
 	case schema.OperationJoinConsumerGroup:

@@ -56,6 +56,7 @@ var sections = []section{
 	{22, func(s *state) bool { return s.queues.DeletedBytes() > 0 },
 		func(s *state, b []byte) []byte { return s.queues.AppendDeleted(b) }, (*state).decodeDeletedQueues},
 	{23, func(s *state) bool { return s.groups.withCreator > 0 }, (*state).appendGroupCreators, (*state).decodeGroupCreators},
+	{24, func(s *state) bool { return s.groups.starts.bytes > 0 }, (*state).appendGroupStarts, (*state).decodeGroupStarts},
 }
 
 // listSectionSize is the number of bytes that a section of Level5 adds to a snapshot, if it is one list with entries of so many bytes.

@@ -158,7 +158,7 @@ func (d *decoder) history() historyState {
 	return historyState{History: h, producersKept: kept == 1}
 }
 
-// Losses tells a mirror which offsets of a partition lack their messages since the last purge, above its first offset.
+// Losses tells which offsets of a partition lack their messages since the last purge, above its first offset.
 type Losses struct {
 	// From and To are the last gap that a send has left, and Previous is the end of the gap before it. The offsets of a gap that
 	// does not exist are 0.

@@ -70,6 +70,10 @@ type PollRequest struct {
 	// EarlyCommits includes the transactions of NoteCommit. Other replicas may not show those yet, so it is only for
 	// readers that name their offset, and accept an end below it.
 	EarlyCommits bool
+	// SkipRemains makes the partition begin after the messages that retention has spared only because a queue had pinned them.
+	// A reader then finds its loss as it would without the queue: its offset is before the first. It could not tell that from
+	// the holes between such messages, which a reader from the start would pass too.
+	SkipRemains bool
 }
 
 // Poll fills p with the locations of the requested committed messages. It does no I/O; Plan.Read does, and should run
@@ -77,6 +81,9 @@ type PollRequest struct {
 // CodeInvalidCommand for an unknown strategy, and CodeOK otherwise.
 func (m *Machine) Poll(req PollRequest, p *Plan) galgo.Code {
 	q := segment.Query{First: m.log.first(), Count: req.Count, Bytes: req.Bytes, Lenient: req.Lenient}
+	if req.SkipRemains {
+		q.First = m.afterRemains()
+	}
 	end, beyond := m.Transactions.ends()
 	if req.EarlyCommits {
 		end, beyond = m.Transactions.earlyEnds()
@@ -104,3 +111,6 @@ func (m *Machine) Poll(req PollRequest, p *Plan) galgo.Code {
 	p.Current, p.End, p.Beyond = max(end, 1)-1, end, beyond
 	return code
 }
+
+// afterRemains returns the first offset of a poll with PollRequest.SkipRemains.
+func (m *Machine) afterRemains() uint64 { return max(m.log.first(), m.history.losses.Thinned) }

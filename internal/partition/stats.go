@@ -113,7 +113,7 @@ type Snapshot struct {
 
 	OldestOpen uint64 // the transaction that begins at the stable offset, by TransactionProof.Begun; 0 if none is open
 	Ranges     uint64 // see Transactions.Ranges; if Remote at most 1, and 0 below level 5
-	// AbortedBefore counts the aborted offsets that directly precede FirstOffset. A reader among them has lost nothing.
+	// AbortedBefore counts the aborted offsets that directly precede AfterRemains. A reader among them has lost nothing.
 	AbortedBefore uint64
 	// EarlyOffsets is the number of offsets past the stable one that a poll with PollRequest.EarlyCommits may read; 0 if Remote.
 	EarlyOffsets uint64
@@ -132,9 +132,14 @@ type Snapshot struct {
 // StableOffset returns the offset at which the oldest open transaction begins, or else HighWatermark.
 func (s *Snapshot) StableOffset() uint64 { return s.EndOffset + s.Beyond.Aborted }
 
+// AfterRemains returns FirstOffset as consumers see it; see PollRequest.SkipRemains.
+func (s *Snapshot) AfterRemains() uint64 {
+	return max(s.FirstOffset, min(s.Losses.Thinned, s.EndOffset))
+}
+
 // IntactFrom returns the offset from which on no committed message was deleted, given the first offset as a read has found it.
 func (s *Snapshot) IntactFrom(first uint64) uint64 {
-	if first == s.FirstOffset {
+	if first == s.AfterRemains() {
 		return first - min(first, s.AbortedBefore)
 	}
 	return first
@@ -210,7 +215,7 @@ func (m *Machine) publish() {
 		_, early := t.earlyEnds()
 		s.earlyStable.Store(m.NextOffset() - early.Unstable)
 		s.oldestOpen.Store(t.oldest())
-		s.abortedBefore.Store(t.abortedBefore())
+		s.abortedBefore.Store(t.abortedBefore(m.afterRemains()))
 		s.ranges.Store(uint64(t.Ranges()))
 	}
 	s.end.Store(end)

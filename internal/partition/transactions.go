@@ -191,8 +191,8 @@ func (t *Transactions) forgetDropped() {
 
 // abortedBefore counts the aborted offsets that directly precede the first retained one. A reader that is among them has lost
 // nothing.
-func (t *Transactions) abortedBefore() uint64 {
-	return t.log.first() - t.aborted.SkipBack(t.log.first())
+func (t *Transactions) abortedBefore(first uint64) uint64 {
+	return first - t.aborted.SkipBack(first)
 }
 
 // forgetRemoved forgets the aborted offsets below an offset. It keeps those after the last committed message, from which

@@ -70,6 +70,7 @@ func (b *checkedBackend) checkedReply(group uint64, memory *buffer.Buffer, done 
 // Poll implements backend.Backend.
 func (b *checkedBackend) Poll(req backend.PollRequest, done func(backend.PollReply)) {
 	served := b.n.beginRead(vsr.GroupID(req.Group))
+	peersSkipRemains := b.View().Level().Has(schema.ReportedLosses)
 	var history *historyPoll
 	if t := b.n.w.tier; t != nil && req.Key == historyConsumer {
 		history = t.reads.polling
@@ -81,6 +82,7 @@ func (b *checkedBackend) Poll(req backend.PollRequest, done func(backend.PollRep
 				strategy: req.Strategy, count: req.Count, bytes: req.Bytes, plan: req.Plan, uncommitted: req.Uncommitted, shadows: true,
 			}
 			q.op, q.remote = served()
+			q.skipRemains = req.SkipRemains && (!q.remote || peersSkipRemains)
 			if history != nil {
 				history.lastRead = &q
 			}

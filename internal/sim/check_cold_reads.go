@@ -134,7 +134,7 @@ func (c *coldReads) pollHistory(p *metadata.Partition) {
 func (c *coldReads) isCurrent(q *pollCheck) bool {
 	g := c.w.model.group(q.group)
 	p, exists := c.w.tier.view().PartitionOf(uint64(g.id))
-	return exists && p.PurgeGeneration == g.generationAt(q.op) && g.lowAt(g.head()) <= q.first()
+	return exists && p.PurgeGeneration == g.generationAt(q.op) && g.afterRemains(g.head()) <= q.first()
 }
 
 // crowdReads checks that many readers of random offsets all get their messages through one small cache.

@@ -56,6 +56,17 @@ func (c *compactionModel) editionAt(op vsr.Op, generation, offset uint64) uint64
 	return 0
 }
 
+// afterRemains returns the first offset that consumers get as of an op.
+func (g *groupModel) afterRemains(op vsr.Op) uint64 {
+	first := g.lowAt(op)
+	for _, r := range g.compaction.rewrites {
+		if r.Thins && r.swappedBy(op, g.generationAt(op), r.Base) {
+			first = max(first, r.end())
+		}
+	}
+	return first
+}
+
 // isCompacted reports whether the topic of a partition is compacted. A copy has the configs of its source.
 func (m *model) isCompacted(g *groupModel) bool {
 	if g.copy != nil {

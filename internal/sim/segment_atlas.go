@@ -283,6 +283,9 @@ func (q *pollCheck) pollAgain(suspect *segment.Position) {
 func (q *pollCheck) first() uint64 {
 	g := q.n.w.model.group(q.group)
 	_, next := g.at(q.op)
+	if q.skipRemains {
+		return max(q.from(next), g.afterRemains(q.op))
+	}
 	return max(q.from(next), g.lowAt(q.op))
 }
 

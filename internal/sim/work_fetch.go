@@ -163,7 +163,7 @@ func (f *fetchCheck) hasEnough(remote bool) (enough, known bool) {
 		if !ok || stats.Behind || stats.CatchingUp || !stats.Primary.Known || from.Kind != galgo.PollFromOffset || g.generationAt(op) != p.PurgeGeneration {
 			return false, false
 		}
-		first, end := max(from.Value, g.lowAt(op)), g.readableEnd(op)
+		first, end := max(from.Value, g.afterRemains(op)), g.readableEnd(op)
 		sends, _ := g.at(op)
 		offsets += end - min(end, first)
 		for _, s := range sends {

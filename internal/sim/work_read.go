@@ -101,7 +101,7 @@ type pollCheck struct {
 	pending *partition.Pending // what its last read has lacked from the store
 	waited  bool               // any of its reads has
 
-	uncommitted, earlyCommits bool
+	uncommitted, earlyCommits, skipRemains bool
 }
 
 // checkEarlyCommits checks the end of a plan that may include transactions whose end the replica has not applied. The metadata

@@ -216,13 +216,14 @@ func (c queueCall) locate(p *metadata.Partition, to galgo.PollingStrategy, clock
 		clock = position.ExactClock
 	}
 	f := c.Conn().Fetcher()
-	f.Paced(c.Context(), c.Session().Actor.User, func() {
+	find := func() {
 		spot, span, code := f.Locate(c.Context(), p, to, clock)
 		if code == galgo.CodeOK && to.Kind == galgo.PollLast && to.Value > 0 {
 			spot.Offset, _, code = f.CountBack(c.Context(), p, span, span.End, to.Value)
 		}
 		offset, end, failure = spot.Offset, span.End, code
-	})
+	}
+	f.Paced(c.Context(), c.Session().Actor.User, func() { f.WithRemains(find) }) // Among them are the queue's own jobs.
 	return offset, end, failure
 }
 

@@ -344,7 +344,7 @@ func (n *Node) Decide(req metadata.Request) metadata.Response {
 		default:
 			return metadata.Response{Outcome: metadata.OutcomeReply, Op: out.Session, Born: out.Born}
 		}
-	case schema.OperationAudit, schema.OperationLogin, schema.OperationClaimConsumer, schema.OperationMirror, schema.OperationSettleKeys:
+	case schema.OperationAudit, schema.OperationLogin, schema.OperationClaimConsumer, schema.OperationMirror, schema.OperationSettleKeys, schema.OperationMoveGroupStart:
 		in.Body = req.Body
 		return metadata.Response{Outcome: metadata.OutcomeReply, Body: n.Apply(in).Body, Op: n.CommitOp()}
 	case schema.OperationLogout, schema.OperationDetach, schema.OperationReportSessions, schema.OperationCompleteGroupRevocation:
@@ -555,7 +555,7 @@ func (n *Node) Read(req backend.PollRequest) backend.PollReply {
 		return backend.PollReply{Code: galgo.CodeTransientNotAccepted}
 	}
 	return backend.PollReply{Code: p.Poll(partition.PollRequest{
-		Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes, Kind: req.Kind, Key: req.Key, Below: req.Below,
+		Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes, Kind: req.Kind, Key: req.Key, Below: req.Below, SkipRemains: req.SkipRemains,
 	}, req.Plan)}
 }
 

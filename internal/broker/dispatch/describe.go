@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/partition/queue"
 )
@@ -56,7 +57,7 @@ func describe(ctx context.Context, f *fetch.Fetcher, source Source, status queue
 		if first := min(status.Lowest[queue.Backlog], status.Lowest[queue.Waiting], status.Next); h.time == 0 || h.epoch != status.Epoch || h.offset != first {
 			if *h = (head{epoch: status.Epoch, offset: first}); ctx.Err() == nil {
 				f.RetryColdForReport(ctx, func() galgo.Code {
-					spot, _, code := f.Peek(ctx, p, galgo.FromOffset(first), true)
+					spot, _, code := f.PeekAs(ctx, p, backend.PollRequest{Strategy: galgo.FromOffset(first)}, true)
 					h.time = spot.Time
 					return code
 				})

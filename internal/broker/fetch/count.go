@@ -103,7 +103,7 @@ func (f *Fetcher) inspectOnce(ctx context.Context, p *metadata.Partition, reques
 func (f *Fetcher) CountBack(ctx context.Context, p *metadata.Partition, of Span, before, n uint64) (offset uint64, span Span, code galgo.Code) {
 	offset, span = before, of
 	for moved := true; moved && n > 0 && offset > span.First && code == galgo.CodeOK; {
-		request := backend.PollRequest{Strategy: galgo.FromLast(), Below: offset, Count: uint32(min(n, math.MaxUint32)), Bytes: 1}
+		request := backend.PollRequest{Strategy: galgo.FromLast(), Below: offset, Count: uint32(min(n, math.MaxUint32)), Bytes: 1, SkipRemains: !f.remains}
 		span, code = f.scan(ctx, p, request, compression.All, func(m *Messages) { offset = min(offset, m.First) })
 		if code == galgo.CodeCannotReadMessage {
 			return max(offset-min(n, offset), of.First), of, galgo.CodeOK

@@ -88,6 +88,7 @@ type Fetcher struct {
 	scanned   int64    // bytes; see Paced
 	payer     *scanner // during Metered
 	cold      coldState
+	remains   bool // during WithRemains
 }
 
 // NewFetcher returns a fetcher whose reads have the timeout of the waiter.
@@ -159,13 +160,21 @@ func (s Span) StableOffset() uint64 { return s.End + s.Beyond.Aborted }
 // HighWatermark returns the offset of the next batch.
 func (s Span) HighWatermark() uint64 { return s.End + s.Beyond.Total() }
 
+// WithRemains lets the reads of do find the messages that only queues keep beyond retention; see partition.PollRequest.
+// It must not be called within Overlap.
+func (f *Fetcher) WithRemains(do func()) {
+	f.remains = true
+	defer func() { f.remains = false }()
+	do()
+}
+
 // Peek returns where a poll would begin; galgo.PollLast means the end of the partition. It reads a message only to
 // search for a time, or if withTime asks for the time of the first message.
 func (f *Fetcher) Peek(ctx context.Context, p *metadata.Partition, from galgo.PollingStrategy, withTime bool) (position.Spot, Span, galgo.Code) {
-	return f.PeekAs(ctx, p, backend.PollRequest{Strategy: from}, withTime)
+	return f.PeekAs(ctx, p, backend.PollRequest{Strategy: from, SkipRemains: !f.remains}, withTime)
 }
 
-// PeekAs is Peek for a poll that may also read uncommitted messages.
+// PeekAs is Peek for a poll that may also read uncommitted messages, or remains.
 func (f *Fetcher) PeekAs(ctx context.Context, p *metadata.Partition, request backend.PollRequest, withTime bool) (s position.Spot, span Span, code galgo.Code) {
 	from := request.Strategy
 	if withTime || from.Kind == galgo.PollFromTimestamp {

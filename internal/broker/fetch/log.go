@@ -28,6 +28,8 @@ type Log struct {
 	Uncommitted bool
 	// EarlyCommits makes reads include committed transactions whose end is not replicated yet; see partition.PollRequest.
 	EarlyCommits bool
+	// SkipRemains is for consumers, unlike queues and mirrors; see partition.PollRequest.
+	SkipRemains bool
 }
 
 // OpenedTopic is the result of the checks that all partitions of a topic share. A request makes them once.
@@ -120,11 +122,14 @@ func (l *Log) Base() uint64 { return l.partition.EpochBase() }
 
 // KnownSpan returns the offsets as of Stats. It needs no read, but may count aborted offsets as messages.
 func (l *Log) KnownSpan() Span {
-	s := &l.Stats
-	if !l.EarlyCommits || s.EarlyOffsets == 0 {
-		return Span{s.Generation, s.FirstOffset, s.EndOffset, s.Beyond}
+	s, first := &l.Stats, l.Stats.FirstOffset
+	if l.SkipRemains {
+		first = max(first, min(l.Base()+s.Losses.Thinned, s.EndOffset))
 	}
-	return Span{s.Generation, s.FirstOffset, s.StableOffset() + s.EarlyOffsets, partition.Beyond{Unstable: s.Beyond.Unstable - s.EarlyOffsets}}
+	if !l.EarlyCommits || s.EarlyOffsets == 0 {
+		return Span{s.Generation, first, s.EndOffset, s.Beyond}
+	}
+	return Span{s.Generation, first, s.StableOffset() + s.EarlyOffsets, partition.Beyond{Unstable: s.Beyond.Unstable - s.EarlyOffsets}}
 }
 
 // Resume returns the offset from which a fetch of the given offset reads.
@@ -165,7 +170,7 @@ func (l *Log) request(from galgo.PollingStrategy, count uint32, bytes int) backe
 	if from.Kind == galgo.PollFromOffset {
 		from.Value -= min(from.Value, l.Base())
 	}
-	return backend.PollRequest{Strategy: from, Count: count, Bytes: max(bytes, 1), Uncommitted: l.Uncommitted, EarlyCommits: l.EarlyCommits}
+	return backend.PollRequest{Strategy: from, Count: count, Bytes: max(bytes, 1), Uncommitted: l.Uncommitted, EarlyCommits: l.EarlyCommits, SkipRemains: l.SkipRemains}
 }
 
 // IsPrimary reports whether this node is the primary of the partition, as far as it knows.

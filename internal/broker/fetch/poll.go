@@ -21,7 +21,7 @@ type Resolver interface {
 
 // Request is one attempt of a consumer's poll.
 type Request struct {
-	backend.PollRequest          // Poll sets Group and Plan
+	backend.PollRequest          // Poll sets Group, Plan and SkipRemains
 	Resolver            Resolver // may be nil
 	// Copied doubles the memory reservation, for a protocol that copies the messages.
 	Copied bool
@@ -39,6 +39,7 @@ type Request struct {
 // Poll reads messages for a consumer whose permission the caller has checked. With CodeOK, the caller must release the
 // messages.
 func (f *Fetcher) Poll(ctx context.Context, p *metadata.Partition, r Request) (m *Messages, code galgo.Code) {
+	r.SkipRemains = true
 	if !f.cold.trying {
 		r.ColdDeadline = f.ColdDeadline(r.Commits)
 	}

@@ -69,7 +69,7 @@ func (f *Fetcher) appendNext(ctx context.Context, p *metadata.Partition, r *Requ
 	if room <= 0 {
 		return galgo.CodeOK
 	}
-	request := backend.PollRequest{Strategy: galgo.FromOffset(next), Count: m.plan.Selected() - m.Count, Bytes: room, Uncommitted: r.Uncommitted}
+	request := backend.PollRequest{Strategy: galgo.FromOffset(next), Count: m.plan.Selected() - m.Count, Bytes: room, Uncommitted: r.Uncommitted, SkipRemains: r.SkipRemains}
 	span, code := f.scan(ctx, p, request, 0, func(part *Messages) {
 		if part.Bytes > room || !m.continuesIn(part.span(), next) {
 			return

@@ -67,6 +67,8 @@ type Reader struct {
 	cursors []*cursor
 	op      uint64 // of the metadata that the cursors reflect
 	created uint64
+	// newest is the highest group that the reader has had a position in. A partition with a higher one was added since.
+	newest  uint64
 	gaps    []Gap
 	longest int // the size of a message that did not fit into the last round
 	charge  int64
@@ -163,6 +165,9 @@ func (r *Reader) follow(ctx context.Context, view *metadata.View, from galgo.Pol
 	if code != galgo.CodeOK {
 		return code
 	}
+	for _, l := range r.cursors {
+		r.newest = max(r.newest, l.Group)
+	}
 	r.cursors = slices.DeleteFunc(r.cursors, func(l *cursor) bool { return !r.survives(view, t, l) })
 	if code = r.addCursors(ctx, view, t, from); code == galgo.CodeOK {
 		code = r.locateStops(ctx)
@@ -188,7 +193,11 @@ func (r *Reader) addCursors(ctx context.Context, view *metadata.View, t *metadat
 	}
 	return r.fetcher.Overlap(ctx, len(lacking), func(i int) galgo.Code {
 		p, _ := view.Partition(t, lacking[i])
-		l, code := r.newCursor(ctx, p, from)
+		start := from
+		if r.newest > 0 && p.Group > r.newest && p.CreatedAt > t.CreatedAt && !r.reading.Backward {
+			start = galgo.FromOffset(0) // All that it has had is new to the reader, so what is deleted is a gap.
+		}
+		l, code := r.newCursor(ctx, p, start)
 		if code == galgo.CodeOK {
 			at, _ := slices.BinarySearchFunc(r.cursors, p.ID, func(l *cursor, id uint32) int { return cmp.Compare(l.Partition, id) })
 			r.cursors = slices.Insert(r.cursors, at, l)

@@ -204,7 +204,7 @@ func (o *round) load(l *cursor, bytes int) galgo.Code {
 	// messages fit, and halve that until the poll reaches the mark.
 	back := min(uint64(count), uint64(bytes)/(f.SizeBytes/max(f.Messages, 1)+1)*3/4)
 	for ; ; back /= 2 {
-		request := backend.PollRequest{Strategy: galgo.FromOffset(l.Offset), Count: count, Bytes: bytes}
+		request := backend.PollRequest{Strategy: galgo.FromOffset(l.Offset), Count: count, Bytes: bytes, SkipRemains: !o.fetcher.remains}
 		if o.reading.Backward {
 			request.Strategy, request.Below, request.Count = galgo.FromLast(), l.Offset, uint32(min(max(back, 1), o.left(l)))
 		}

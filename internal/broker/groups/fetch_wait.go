@@ -141,7 +141,7 @@ func (f *fetching) measure(ctx context.Context) (enough bool) {
 		} else {
 			stats, from.present = f.c.fetcher.Stats(ctx, from.partition.Group)
 		}
-		n := stats.EndOffset - min(stats.EndOffset, max(from.from, stats.FirstOffset))
+		n := stats.EndOffset - min(stats.EndOffset, max(from.from, stats.AfterRemains()))
 		size := n * uint64(fetch.MeanSize(&stats))
 		// A replica that cannot serve reads must not look like an idle one.
 		doubtful := from.present && (stats.Behind || stats.CatchingUp || !stats.Primary.Known)

@@ -127,8 +127,8 @@ func (m *LagMeter) Measure(ctx context.Context, c *Consumer, view *metadata.View
 				stats, _ = c.fetcher.Stats(ctx, p.Group)
 				mayWait = !stats.Behind
 			}
-			sum.Partitions = append(sum.Partitions, PartitionLag{NoCommit: true, Spot: position.Spot{Offset: stats.FirstOffset, End: stats.EndOffset}})
-			if stats.Unknown || stats.EndOffset > stats.FirstOffset {
+			sum.Partitions = append(sum.Partitions, PartitionLag{NoCommit: true, Spot: position.Spot{Offset: stats.AfterRemains(), End: stats.EndOffset}})
+			if stats.Unknown || stats.EndOffset > stats.AfterRemains() {
 				sum.LeftOut++
 			}
 			continue

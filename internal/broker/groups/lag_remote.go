@@ -56,10 +56,10 @@ func (r *remoteOffsets) position(ctx context.Context, c *Consumer, p *metadata.P
 		return PartitionLag{}, fetch.Span{}, galgo.CodeTransientNotAccepted
 	}
 	stats.Applied = o.Op
-	spot := position.Spot{Offset: stats.FirstOffset, End: stats.EndOffset}
+	spot := position.Spot{Offset: stats.AfterRemains(), End: stats.EndOffset}
 	if o.Found {
 		spot.Offset = min(max(o.Stored+1, spot.Offset), spot.End)
 	}
-	span := fetch.Span{Generation: stats.Generation, First: stats.FirstOffset, End: stats.EndOffset}
+	span := fetch.Span{Generation: stats.Generation, First: stats.AfterRemains(), End: stats.EndOffset}
 	return PartitionLag{Known: true, Spot: spot, Stored: o.Stored, HasStored: o.Found}, span, galgo.CodeOK
 }

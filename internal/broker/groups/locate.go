@@ -9,7 +9,7 @@ import (
 	"galgo/internal/partition"
 )
 
-// unknown is the value of Location.Commit and Location.Purged if there is none.
+// unknown is the value of Location.Commit and Location.Lost if there is none.
 const unknown = math.MaxUint64
 
 // Location describes the partition of a Target.
@@ -18,7 +18,7 @@ type Location struct {
 	First, End  uint64 // see fetch.Span
 	Offset      uint64 // of the message at which the target begins; End if there is none
 	Commit      uint64 // the offset after the one that a group has stored
-	Purged      uint64 // the messages from the target's offset on, if the target expects an incarnation that has ended
+	Lost        uint64 // see wire.Location
 	Generation  uint64 // of the group
 	Aborted     uint64 // see partition.Snapshot.AbortedBefore
 }
@@ -98,7 +98,9 @@ func (f *fetching) locateTarget(ctx context.Context, i int) (l Location, code ga
 	stats, _ := f.c.cfg.Backend.Stats(p.Group)
 	l.First, l.End, l.Offset, l.Aborted = span.First, span.End, spot.Offset, span.First-stats.IntactFrom(span.First)
 	if old := t.Expect.Incarnation; old != 0 && old != l.Incarnation {
-		l.Purged = f.c.purgedFrom(p, old, t.Strategy.Value)
+		l.Lost = f.c.purgedFrom(p, old, t.Strategy.Value)
+	} else if g != nil && l.Commit == unknown && code == galgo.CodeOK && g.Owns(f.who.Member, p.ID) {
+		l.Lost = f.c.missedBefore(f.view, g, p, l.First, l.First-l.Aborted)
 	}
 	return l, code
 }

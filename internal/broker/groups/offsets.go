@@ -135,10 +135,15 @@ func (c *Consumer) DeleteOffset(to *OffsetTarget, done func(partition.OffsetRepl
 	by, group := to.by, to.request.Group
 	deletion := partition.DeleteOffset{Kind: to.store.Kind, Key: to.store.Key, OwnerEpoch: to.store.OwnerEpoch}
 	c.offsets.write(to.request, deletion, c.audited(c.seeks.actionOfDeletion(to), to, func(r partition.OffsetReply) {
-		if r.Code == galgo.CodeOK || r.Code == galgo.CodeConsumerOffsetNotFound {
+		switch {
+		case r.Code != galgo.CodeOK && r.Code != galgo.CodeConsumerOffsetNotFound:
+			done(r)
+		case deletion.Kind == galgo.ConsumerGroup:
+			c.restart(group, deletion.Key, func() { done(r) })
+		default:
 			c.claims.release(by, group, deletion, r.Code == galgo.CodeOK)
+			done(r)
 		}
-		done(r)
 	}))
 }
 

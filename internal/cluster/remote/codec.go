@@ -38,7 +38,8 @@ func isAlone(what backend.ReadKind) bool { return what >= backend.ReadConsumers 
 // appendRead encodes a read. Fields that its kind does not use are 0.
 //
 //	off  size  field
-//	  0     1  kind           1 to 9, plus 128 for a poll that includes uncommitted messages
+//	  0     1  kind           1 to 9, plus 128 for a poll that includes uncommitted messages, and from level 7 plus 64
+//	                          for one that skips the remains of thinning
 //	  1     1  consumer kind
 //	  2     1  strategy       of a poll
 //	  3     1  pass through   a bit for each codec that stays compressed
@@ -55,7 +56,7 @@ func isAlone(what backend.ReadKind) bool { return what >= backend.ReadConsumers 
 //	 76     4  bytes          of batches, at most, except for the first message
 //	 80     n  change         only with kind 9: the body of an op that alters the topic
 func appendRead(b []byte, r *backend.Read) []byte {
-	b = le.AppendUint32(append(b, byte(r.What)|bit(r.Uncommitted, flagUncommitted), byte(r.Kind), byte(r.Strategy.Kind), byte(r.PassThrough)), r.Key)
+	b = le.AppendUint32(append(b, byte(r.What)|bit(r.Uncommitted, flagUncommitted)|bit(r.SkipRemains, flagSkipRemains), byte(r.Kind), byte(r.Strategy.Kind), byte(r.PassThrough)), r.Key)
 	for _, n := range [...]uint64{r.Group, r.After.Op, r.After.Generation, r.After.Deleted.Below, r.After.Deleted.Until, r.Value, r.Strategy.Value, r.Below} {
 		b = le.AppendUint64(b, n)
 	}
@@ -71,8 +72,8 @@ func decodeRequest(b []byte) (reads []backend.Read, _ error) {
 		return nil, errMalformed
 	}
 	for e := range slices.Chunk(b, readSize) {
-		r := backend.Read{What: backend.ReadKind(e[0] &^ flagUncommitted), Change: change}
-		r.Uncommitted = e[0]&flagUncommitted != 0
+		r := backend.Read{What: backend.ReadKind(e[0] &^ (flagUncommitted | flagSkipRemains)), Change: change}
+		r.Uncommitted, r.SkipRemains = e[0]&flagUncommitted != 0, e[0]&flagSkipRemains != 0
 		r.Kind, r.Strategy.Kind, r.PassThrough, r.Key = galgo.ConsumerKind(e[1]), galgo.PollingKind(e[2]), compression.Codecs(e[3]), le.Uint32(e[4:])
 		for i, n := range [...]*uint64{&r.Group, &r.After.Op, &r.After.Generation, &r.After.Deleted.Below, &r.After.Deleted.Until, &r.Value, &r.Strategy.Value, &r.Below} {
 			*n = le.Uint64(e[8+8*i:])
@@ -94,6 +95,7 @@ const (
 	flagLosses
 	flagTier
 
+	flagSkipRemains = 1 << 6
 	flagUncommitted = 1 << 7
 )
 

@@ -44,6 +44,8 @@ const (
 	OperationCompleteGroupRevocation         Operation = 67
 	OperationTruncatePartition               Operation = 68
 
+	// OperationMoveGroupStart records where a group begins in a partition in which it has no offset.
+	OperationMoveGroupStart Operation = 95
 	// OperationBootstrap makes the root user and the settings of an empty state. It is the
 	// first operation of a new cluster.
 	OperationBootstrap Operation = 96
@@ -196,6 +198,7 @@ var operationNames = map[Operation]string{
 	OperationGroupBatch:                      "commit in Kafka groups",
 	OperationTransaction:                     "transaction",
 	OperationLogin:                           "record login",
+	OperationMoveGroupStart:                  "move group start",
 	OperationClaimConsumer:                   "claim consumer",
 	OperationBundle:                          "bundle",
 	OperationMemberCommit:                    "commit as member",

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"galgo/internal/protocol/kafka/gaps"
 )
 
 const (
@@ -150,7 +152,7 @@ func (p *pool) newLink(b broker, mechanism string) (_ *link, err error) {
 		return nil, kgo.ErrClientClosed
 	}
 	l.client, err = kgo.NewClient(kgo.SeedBrokers(b.address), kgo.Dialer(dial), kgo.SASL(p.security.login(mechanism)...),
-		kgo.ClientID("galgo-mirror"), kgo.DisableClientMetrics(), kgo.MaxVersions(p.versions),
+		kgo.ClientID(gaps.ClientID), kgo.DisableClientMetrics(), kgo.MaxVersions(p.versions),
 		kgo.BrokerMaxReadBytes(responseMax), kgo.RequestTimeoutOverhead(requestTimeout))
 	if err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package kafkasource_test
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"testing"
 	"time"
@@ -9,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"galgo"
 	"galgo/client"
 	"galgo/internal/config"
 	"galgo/internal/mirror/kafkasource"
@@ -27,7 +27,6 @@ type pinnedSource struct {
 	queue    client.Queue
 	admin    client.Admin // of the mirror
 	here     *kadm.Client
-	native   *client.Client // of the mirror too
 	reader   source.Cluster
 	orders   source.Partition
 	sent     uint64
@@ -41,7 +40,7 @@ func newPinnedSource(t *testing.T, policy string) *pinnedSource {
 	reader, err := kafkasource.Open(source.Config{Brokers: []string{s.from.Addr}})
 	s.check(reader, err)
 	t.Cleanup(reader.Close)
-	s.reader, s.here, s.native = reader, kadm.NewClient(s.to.Kafka()), s.to.Client()
+	s.reader, s.here = reader, kadm.NewClient(s.to.Kafka())
 	s.check(s.queue.Create(t.Context(), client.Beginning(), client.QueueOptions{}))
 	s.send(client.AckReject)
 	s.check(s.admin.CreateMirror(t.Context(), client.MirrorRequest{Name: "m", MirrorSettings: client.MirrorSettings{Brokers: []string{s.from.Addr}}}))
@@ -128,14 +127,12 @@ func (s *pinnedSource) copied() uint64 {
 	return uint64(max(end.Offset, 0))
 }
 
-// offsetsHere returns those of the records in the copy.
+// offsetsHere returns those of the records in the copy. A poll would leave out those that only the queue keeps.
 func (s *pinnedSource) offsetsHere() (offsets []uint64) {
-	s.t.Helper()
-	request := client.PollRequest{Stream: galgo.NamedID("kafka"), Topic: galgo.NamedID("orders"), Strategy: galgo.FromOffset(0), Count: 100}
-	var b client.Batch
-	s.check(nil, s.native.PollInto(s.t.Context(), request, &b))
-	for m := range b.Messages() {
-		offsets = append(offsets, m.Offset)
+	for offset := range s.sent {
+		if s.to.Do(fmt.Sprint("GET /v1/streams/kafka/topics/orders/partitions/0/messages/", offset), "").Status == http.StatusOK {
+			offsets = append(offsets, offset)
+		}
 	}
 	return offsets
 }
@@ -230,4 +227,8 @@ func TestACopyThatBeginsAfterTheThinningLosesNothing(t *testing.T) {
 	s.check(nil, s.admin.DeleteMirror(t.Context(), client.MirrorDeletion{Name: "m", WithTopics: true}))
 	s.check(s.admin.CreateMirror(t.Context(), client.MirrorRequest{Name: "m", MirrorSettings: client.MirrorSettings{Brokers: []string{s.from.Addr}}}))
 	s.awaitCopy()
+	here := s.offsetsHere()
+	if !slices.Contains(here, 0) || !slices.Contains(here, 3) {
+		t.Errorf("the copy has the offsets %v, and lacks dead letters", here)
+	}
 }

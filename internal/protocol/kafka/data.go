@@ -14,6 +14,7 @@ import (
 	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/kafka/gaps"
 	"galgo/internal/protocol/kafka/records"
 	"galgo/internal/protocol/kafka/share"
 )
@@ -89,6 +90,7 @@ func (r *request) openLog(n partitionName, rule metadata.Rule) (partitionLog, in
 		return partitionLog{}, errorCode
 	}
 	l, code := r.conn.Fetcher().OpenLog(lookupSession(r).Actor, e.Topic, uint32(n.index), rule)
+	l.SkipRemains = r.clientID != gaps.ClientID
 	return partitionLog{l, e.Topic}, r.code(code)
 }
 

@@ -148,8 +148,7 @@ func (g *shareGroup) seekQueue(r *request, item kmsg.AlterShareGroupOffsetsReque
 	}
 	for _, p := range item.Partitions {
 		if uint(p.Partition) < uint(len(changes)) {
-			base := changes[p.Partition].Source.Partition.EpochBase()
-			to := max(uint64(p.StartOffset), base) - base
+			to := seekTarget(r, changes[p.Partition].Source.Partition, uint64(p.StartOffset))
 			changes[p.Partition].Steps = []queue.Step{{Action: queue.Seek, From: to}}
 			g.warnOfSkip(r, item.Topic, changes[p.Partition].Source, to)
 		}
@@ -163,6 +162,17 @@ func (g *shareGroup) seekQueue(r *request, item kmsg.AlterShareGroupOffsetsReque
 		result.Partitions = append(result.Partitions, kmsg.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: outcome.code, ErrorMessage: outcome.text})
 	}
 	return result
+}
+
+// seekTarget turns the earliest offset that Kafka's tools are told into the real one. The jobs before it are those that queues
+// keep beyond retention, and a reset to the earliest must not skip them.
+func seekTarget(r *request, p *metadata.Partition, start uint64) uint64 {
+	to := max(start, p.EpochBase()) - p.EpochBase()
+	stats, _ := r.conn.Fetcher().Stats(r.ctx, p.Group)
+	if to == stats.AfterRemains() {
+		return stats.FirstOffset
+	}
+	return to
 }
 
 // checkReset keeps a reader from changing the jobs in the queue of another user. Kafka asks only for Read, which every worker

@@ -125,6 +125,9 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	case schema.OperationLogin:
 		_, err := metadata.DecodeLoginOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil
+	case schema.OperationMoveGroupStart:
+		_, err := metadata.DecodeStartChange(req.Body)
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level().CheckOperation(req.Operation) != nil
 	case schema.OperationRaiseLevel:
 		// A node of a newer release may forward a feature level that this release cannot apply.
 		_, err := metadata.DecodeRaiseLevel(req.Body)
@@ -143,6 +146,9 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	reply, final := responseOf(view.CheckRequest(req.Client, req.Session, req.Request, req.RequestSum), req.Operation)
 	if op == schema.OperationJoinConsumerGroup && !final && m.cfg.Busy != nil {
 		body = view.JoinWithBusy(req.Client, body, m.cfg.Busy)
+	}
+	if op == schema.OperationCreateConsumerGroup && !final && m.cfg.FirstOffset != nil {
+		body = view.CreateGroupWithStarts(body, func(p *metadata.Partition) uint64 { return m.cfg.FirstOffset(p, m.cfg.Clock.Now()) })
 	}
 	req.Operation, req.Body = op, body
 	return req, m.refused.recall(view, &req, reply), final
@@ -263,7 +269,7 @@ func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Response {
 	case schema.OperationLogout, schema.OperationDetach, schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart,
 		schema.OperationRaiseLevel, schema.OperationReportSessions, schema.OperationBackup, schema.OperationRestore, schema.OperationNode, schema.OperationReassign,
 		schema.OperationBalance, schema.OperationAudit, schema.OperationTransaction, schema.OperationLogin, schema.OperationClaimConsumer, schema.OperationMirror,
-		schema.OperationSettleKeys:
+		schema.OperationSettleKeys, schema.OperationMoveGroupStart:
 	default:
 		refusal, refused = responseOf(out.Verdict, op)
 	}

@@ -63,6 +63,8 @@ type Config struct {
 	MinReplicas int // see schema.ReplicaRules.Floor
 	// Single says that the node is going to serve without links, which the metadata of a cluster does not allow.
 	Single bool
+	// FirstOffset returns where a partition begins for a new group, or metadata.UnknownStart. It may be nil.
+	FirstOffset func(p *metadata.Partition, now uint64) uint64
 	// HandOvers lists the revoked partitions that may now pass to their new owners. It may be nil.
 	HandOvers func(v *metadata.View, now uint64) []metadata.Completion
 	// AbsenceTicks is the silence after which the sessions of a node's connections are detached.

@@ -244,7 +244,13 @@ func getPayload(r *request) error {
 }
 
 // respondWithMessage responds with the message in the path, as encoded by write.
-func (r *request) respondWithMessage(contentType string, write func(*encoder, uint32, *galgo.Message)) error {
+// It also finds a job that only its queue keeps.
+func (r *request) respondWithMessage(contentType string, write func(*encoder, uint32, *galgo.Message)) (err error) {
+	r.Conn.Fetcher().WithRemains(func() { err = r.readOneMessage(contentType, write) })
+	return err
+}
+
+func (r *request) readOneMessage(contentType string, write func(*encoder, uint32, *galgo.Message)) error {
 	reader, err := r.openReader(fetch.Reading{Bytes: eventBytes}, "")
 	if err != nil {
 		return err

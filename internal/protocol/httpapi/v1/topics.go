@@ -139,7 +139,7 @@ func getTopic(r *request) error {
 	t.Replicas = replicas.Replicas
 	for f := range q.PartitionStats(e) {
 		p := topicPartition{
-			Partition: len(t.Partitions), First: f.FirstOffset, End: f.EndOffset, Messages: f.Messages, Size: f.SizeBytes, Segments: f.Segments,
+			Partition: len(t.Partitions), First: f.AfterRemains(), End: f.EndOffset, Messages: f.Messages, Size: f.SizeBytes, Segments: f.Segments,
 			PartitionReplicas: replicas.Partitions[len(t.Partitions)],
 		}
 		t.Partitions = append(t.Partitions, p)

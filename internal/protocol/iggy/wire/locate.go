@@ -13,7 +13,7 @@ const (
 
 	// NoCommit is the Commit of a Location if the group has stored no offset.
 	NoCommit = math.MaxUint64
-	// PurgedUnknown is the Purged of a Location if the node cannot count the messages.
+	// PurgedUnknown is the Lost of a Location if the node cannot count the messages.
 	PurgedUnknown = math.MaxUint64
 )
 
@@ -66,16 +66,18 @@ type Location struct {
 	First, End  uint64 // the oldest retained offset, and that of the next message to be sent
 	Offset      uint64 // of the message at which the poll would begin; End if there is none
 	Commit      uint64 // the offset after the one that the group has stored
-	Purged      uint64 // how many messages the target's incarnation had from the target's offset on, if it has ended
-	Generation  uint64 // of the group; 0 if it has never had an assignment
-	Aborted     uint64 // how many offsets directly before First are of aborted transactions
+	// Lost is how many messages the target's incarnation had from the target's offset on, if it has ended. Otherwise, for a
+	// member of a group with NoCommit, it is how many offsets before First were deleted since the group began.
+	Lost       uint64
+	Generation uint64 // of the group; 0 if it has never had an assignment
+	Aborted    uint64 // how many offsets directly before First are of aborted transactions
 }
 
 // AppendLocations appends [u32 count] and the locations.
 func AppendLocations(b []byte, all []Location) []byte {
 	b = le.AppendUint32(b, uint32(len(all)))
 	for _, l := range all {
-		for _, field := range [...]uint64{l.Incarnation, l.First, l.End, l.Offset, l.Commit, l.Purged, l.Generation, l.Aborted} {
+		for _, field := range [...]uint64{l.Incarnation, l.First, l.End, l.Offset, l.Commit, l.Lost, l.Generation, l.Aborted} {
 			b = le.AppendUint64(b, field)
 		}
 	}
@@ -86,7 +88,7 @@ func DecodeLocations(body []byte) (all []Location, err error) {
 	c := codec.NewReader("locations", body)
 	for range c.Count("locations", locationSize) {
 		all = append(all, Location{
-			c.Uint64("incarnation"), c.Uint64("first"), c.Uint64("end"), c.Uint64("offset"), c.Uint64("commit"), c.Uint64("purged"), c.Uint64("generation"),
+			c.Uint64("incarnation"), c.Uint64("first"), c.Uint64("end"), c.Uint64("offset"), c.Uint64("commit"), c.Uint64("lost"), c.Uint64("generation"),
 			c.Uint64("aborted"),
 		})
 	}

@@ -14,6 +14,10 @@ import (
 // the response that has no error then has a Field under the same tag.
 const Tag uint32 = 0x67617073 // "gaps"
 
+// ClientID is that of every mirror. A source shows it the messages that only queues keep beyond retention, because a mirror
+// deletes all below the first offset that it is told.
+const ClientID = "galgo-mirror"
+
 // In returns what a request or a response has under Tag, which may be empty.
 func In(tags *kmsg.Tags) (field []byte, found bool) { return under(tags, Tag) }
 
