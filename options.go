@@ -59,6 +59,10 @@ const OptionLocalRetention = "local_retention"
 // [CodeTopicProtected], and every change of its limits that keeps less. Retention and compaction go on.
 const OptionProtected = "protected"
 
+// OptionKeepUnread is the name of the config that makes retention wait for what groups, queues and consumers have not read.
+// It is also an option of a create request in Iggy's protocol, where it is true by default.
+const OptionKeepUnread = "keep.unread"
+
 // OptionAutoCreateQueues is the key of the topic option that lets workers and share consumers create a queue that is missing.
 // It is true by default.
 const OptionAutoCreateQueues = "auto_create_queues"

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 
 	"galgo"
 	"galgo/internal/api/topicname"
@@ -26,14 +27,18 @@ func (a Admin) CreateTopic(ctx context.Context, spec TopicSpec) (TopicDetails, e
 	return a.CreateTopicIn(ctx, galgo.NamedID(stream), spec)
 }
 
-// CreateTopicIn is [Client.CreateTopic] with the default of all of galgo's tools: unless the options choose a
-// [galgo.KeyHash], the topic gets Kafka's. Apache Iggy has no such option, so there the topic gets none.
-func (a Admin) CreateTopicIn(ctx context.Context, stream galgo.Identifier, spec TopicSpec) (TopicDetails, error) {
-	shared := spec
-	shared.Options = schema.WithSharedKeyHash(spec.Options)
-	created, err := a.c.CreateTopic(ctx, stream, shared)
-	if len(shared.Options) > len(spec.Options) && refused(err, galgo.CodeUnsupportedOptionKey) {
-		return a.c.CreateTopic(ctx, stream, spec)
+// CreateTopicIn is [Client.CreateTopic] with the defaults of all of galgo's tools: unless the options say otherwise, the
+// topic gets Kafka's [galgo.KeyHash], and its limits delete unread messages; see [galgo.OptionKeepUnread]. A server that
+// lacks one of these options applies its own default.
+func (a Admin) CreateTopicIn(ctx context.Context, stream galgo.Identifier, spec TopicSpec) (created TopicDetails, err error) {
+	shared := schema.WithSharedKeyHash(spec.Options)
+	// A cluster knows the first from its upgrade on, and Apache Iggy only the last.
+	tries := slices.CompactFunc([][]galgo.Header{schema.WithoutKeepUnread(shared), shared, spec.Options}, func(a, b []galgo.Header) bool { return len(a) == len(b) })
+	for _, spec.Options = range tries {
+		created, err = a.c.CreateTopic(ctx, stream, spec)
+		if !refused(err, galgo.CodeUnsupportedOptionKey) {
+			break
+		}
 	}
 	return created, err
 }

@@ -1035,7 +1035,7 @@ type TopicRef struct {
 
 // TopicSetting is a setting of a topic as people read it.
 type TopicSetting struct {
-	Name        string `json:"name"`            // an option of galgo or a config of Kafka, whichever holds the value
+	Name        string `json:"name"`            // the config of Kafka, or else the option of galgo
 	Alias       string `json:"alias,omitempty"` // its other name
 	Value       string `json:"value"`           // with units, in a form that a change accepts
 	Default     string `json:"default"`         // likewise; it applies if neither the topic nor the cluster sets one

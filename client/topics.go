@@ -24,6 +24,10 @@ type Topic struct {
 	// Options lists the options that were set explicitly. DefaultOptions lists all others.
 	Options        []galgo.Header
 	DefaultOptions []galgo.Header
+	// RetentionBytes is what each partition keeps by the config retention.bytes, or galgo.Never. MaxSize then has the sum.
+	RetentionBytes uint64
+	// DeletesUnread means that the topic has a limit of age or size, and that [galgo.OptionKeepUnread] is off.
+	DeletesUnread bool
 	// CatchingUp means that the node that has responded has yet to copy messages of the topic. The sizes, counts and
 	// offsets of the topic and its partitions are then too low; another node has the right ones.
 	CatchingUp bool
@@ -67,9 +71,14 @@ func TopicOption(key string, value galgo.Value) galgo.Header {
 func topicOf(t schema.TopicInfo) Topic {
 	explicit, _ := t.Options.Entries() // well formed, as it comes from a decoder
 	derived, _ := t.DerivedOptions.Entries()
-	mirror := ""
-	if i := slices.IndexFunc(derived, func(o galgo.Header) bool { return string(o.Key.Data) == schema.MarkMirror }); i >= 0 {
-		mirror = derived[i].Value.String()
+	mirror, partitionBytes := "", galgo.Never
+	for _, o := range derived {
+		switch string(o.Key.Data) {
+		case schema.MarkMirror:
+			mirror = o.Value.String()
+		case schema.MarkPartitionBytes:
+			partitionBytes, _ = o.Value.Uint64() // The server writes a number.
+		}
 	}
 	derived = slices.DeleteFunc(derived, func(o galgo.Header) bool { return schema.IsMark(string(o.Key.Data)) })
 	return Topic{
@@ -77,6 +86,7 @@ func topicOf(t schema.TopicInfo) Topic {
 		MessageExpiry: t.MessageExpiry, Compression: t.Compression, MaxSize: t.MaxTopicSize,
 		Size: t.Size, MessagesCount: t.MessagesCount, Options: explicit, DefaultOptions: derived,
 		CatchingUp: t.HasMark(schema.MarkCatchingUp), Restoring: t.HasMark(schema.MarkRestoring), Mirror: mirror,
+		RetentionBytes: partitionBytes, DeletesUnread: t.HasMark(schema.MarkDeletesUnread),
 	}
 }
 

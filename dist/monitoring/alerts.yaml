@@ -103,7 +103,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The disk is 90 % full, or will be full in four hours'
-          description: 'Enlarge the volume, or set message_expiry or max_topic_size. An abandoned consumer can hold back retention.'
+          description: 'Enlarge the volume, or set retention.ms or max_topic_size. An abandoned consumer can hold back retention.'
       - alert: GalgoSlowSyncs
         expr: histogram_quantile(0.99, rate(galgo_disk_sync_duration_seconds_bucket{file="wal"}[5m])) > 0.5
         for: 10m

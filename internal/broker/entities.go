@@ -196,6 +196,13 @@ func (q *Query) topicInfo(t *metadata.Topic) schema.TopicInfo {
 	if q.view.IsRestoring(t) {
 		info.AddMark(schema.MarkRestoring)
 	}
+	limits := t.Options.Limits(t.Partitions, q.Options().Topics.KeepUnread)
+	if limits.Any() && !limits.KeepUnread {
+		info.AddMark(schema.MarkDeletesUnread)
+	}
+	if limits.PartitionBytes != galgo.Never {
+		info.SetMark(schema.MarkPartitionBytes, galgo.Uint64Value(limits.PartitionBytes))
+	}
 	if name := q.MirrorOf(t); name != "" {
 		info.SetMark(schema.MarkMirror, galgo.StringValue(name))
 	}

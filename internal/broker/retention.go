@@ -144,7 +144,7 @@ func (q *Query) StoredOffsets(stream, topic galgo.Identifier) (adminapi.TopicOff
 		f := q.StatsOf(p)
 		for _, c := range consumers {
 			switch who, ok := q.nameOf(t, &c); {
-			case !ok, who.kind == adminapi.HolderQueue, q.hides(who):
+			case !ok, who.kind == adminapi.HolderQueue, c.Offset == partition.NoOffset, q.hides(who):
 			case len(list.Offsets) == offsetsListedMax:
 				list.Omitted++
 			default:

@@ -144,12 +144,12 @@ func CheckTierChange(q *Query, change Change) error {
 		return nil
 	}
 	var t *metadata.Topic
-	optionsOf := func(stream, topic galgo.Identifier) schema.TopicOptions {
+	before := func(stream, topic galgo.Identifier) *metadata.Topic {
 		if found, err := q.view.Topic(stream, topic); err == nil {
 			t = found
-			return t.Options
+			return t
 		}
-		return schema.DefaultTopicOptions() // The topic may be newer than the view.
+		return &metadata.Topic{Options: schema.DefaultTopicOptions()} // The topic may be newer than the view.
 	}
 	var to schema.TopicOptions
 	var invalid error
@@ -159,11 +159,13 @@ func CheckTierChange(q *Query, change Change) error {
 		to, invalid = schema.ParseTopicOptions(r.Options, r.Partitions)
 	case schema.OperationUpdateTopic:
 		r, _ := schema.DecodeUpdateTopicRequest(change.Body)
-		to, invalid = optionsOf(r.Stream, r.Topic).UpdateAtLevel(r.Options, q.view.Level())
+		old := before(r.Stream, r.Topic)
+		to, invalid = old.Options.UpdateAtLevel(r.Options, q.view.Level(), old.Partitions)
 	case schema.OperationUpdateResource:
 		r, _ := schema.DecodeUpdateResourceRequest(change.Body)
 		if u, err := r.Parse(); err == nil && r.Scope == galgo.ScopeTopic {
-			to, invalid = u.Apply(optionsOf(r.Stream, r.Topic), q.view.Level())
+			old := before(r.Stream, r.Topic)
+			to, invalid = u.Apply(old.Options, q.view.Level(), old.Partitions)
 		}
 	}
 	if invalid != nil {

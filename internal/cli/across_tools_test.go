@@ -256,7 +256,7 @@ func TestAConfigThatLeavesAHoldNamesIt(t *testing.T) {
 	for _, step := range []struct {
 		flag string
 		held bool
-	}{{"--retention 1h", true}, {"--set retention.ms=3600000", true}, {"--set retention.ms=7200000", false}} {
+	}{{"--retention 1h", false}, {"--retention 2h --keep-unread", true}, {"--set retention.ms=3600000", true}, {"--retention 3h --keep-unread=false", false}} {
 		if said := must(t, r.environ, "topic update s.t "+step.flag).stderr; strings.Contains(said, "peek") != step.held {
 			t.Errorf("%s says %q; the group holds messages: %t", step.flag, said, step.held)
 		}

@@ -34,5 +34,5 @@ func parseOption(s string) (galgo.Header, error) {
 	if !ok || key == "" || value == "" {
 		return galgo.Header{}, usagef("option %q: want KEY=VALUE; galgo options topic lists the keys", s)
 	}
-	return galgo.Header{Key: galgo.StringValue(key), Value: optionValue(key, value)}, nil
+	return optionOf(key, value)
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"galgo/internal/api/position"
+	"galgo/internal/api/units"
 	"galgo/internal/api/when"
 )
 
@@ -26,14 +27,34 @@ func registerClock(fs *flagSet, clock *position.Clock) {
 
 // parseSpan reads a length of time, which may have days and weeks.
 func parseSpan(what, s string) (time.Duration, error) {
-	if err := when.CheckUnits(s); err != nil {
+	if text := strings.TrimSpace(s); text == "0" || strings.EqualFold(text, "none") {
+		return 0, nil
+	}
+	d, err := units.ParseDuration(s)
+	if err != nil {
 		return 0, usagef("%s %q: %v", what, s, err)
 	}
-	text := strings.ToLower(strings.TrimSpace(s))
-	if d, ok := when.ParseAge(text); text == "0" || text == "none" || ok && !strings.HasSuffix(text, "ago") {
-		return d, nil
+	return d, nil
+}
+
+// spanValue is a flag with a length of time, and a default that the help shows.
+type spanValue time.Duration
+
+func (v *spanValue) String() string { return time.Duration(*v).String() }
+func (v *spanValue) Type() string   { return "duration" }
+
+func (v *spanValue) Set(text string) error {
+	if text == "0" {
+		text = "0s"
 	}
-	return 0, usagef("%s %q: want a time with its unit, such as 500ms, 30s, 1h30m or 2d", what, s)
+	d, err := units.ParseDuration(text)
+	*v = spanValue(d)
+	return err
+}
+
+func spanVar(fs *flagSet, to *time.Duration, name string, byDefault time.Duration, usage string) {
+	*to = byDefault
+	fs.Var((*spanValue)(to), name, usage)
 }
 
 func registerSpan(fs *flagSet, to *time.Duration, name, usage string) {

@@ -49,7 +49,7 @@ server's file and variables, as galgo config does.`,
 			fs.String("config", "", "the server's configuration file")
 			fs.StringArrayVar(&f.server.set, "set", nil, "KEY=VALUE, as it is given to the server (repeat)")
 			fs.BoolVar(&f.live, "live", false, "check liveness (/livez) instead of readiness (/readyz)")
-			fs.DurationVar(&f.timeout, "timeout", healthTimeout, "how long to wait for the response")
+			spanVar(fs, &f.timeout, "timeout", healthTimeout, "how long to wait for the response")
 		},
 		run: f.run,
 	}

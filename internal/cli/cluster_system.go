@@ -223,7 +223,7 @@ func describeOptions(ctx context.Context, e *env, args []string) error {
 		all, t := []optionDescription{}, table{{"Key", "Kind", "Default", "Description"}}
 		for _, o := range options {
 			all = append(all, optionDescription{o.Key, o.Default.Kind.String(), o.Default.String(), o.Description})
-			t.add(o.Key, o.Default.Kind, optionCell(client.TopicOption(o.Key, o.Default), ""), o.Description)
+			t.add(o.Key, o.Default.Kind, dualCell{plainOption(o.Key, o.Default), shownOption(client.TopicOption(o.Key, o.Default))}, o.Description)
 		}
 		return e.print(all, t)
 	})

@@ -52,7 +52,7 @@ func (g *globals) connectFlags(fs *flagSet) {
 	fs.StringVarP(&g.username, "username", "u", g.username, "user name (GALGO_USERNAME, IGGY_USERNAME)")
 	fs.StringVarP(&g.password, "password", "p", g.password, "password (GALGO_PASSWORD, IGGY_PASSWORD); prompted for if missing")
 	fs.StringVarP(&g.token, "token", "t", g.token, "personal access token, instead of user name and password (GALGO_TOKEN)")
-	fs.DurationVar(&g.timeout, "timeout", max(g.timeout, 30*time.Second), "timeout, including retries")
+	spanVar(fs, &g.timeout, "timeout", max(g.timeout, 30*time.Second), "timeout, including retries")
 }
 
 // otherEnv lists the environment variables that this package reads. The server must not mistake

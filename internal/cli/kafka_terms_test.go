@@ -30,7 +30,7 @@ func TestConfigsMeanWhatTheyMeanToKafkaClients(t *testing.T) {
 		}
 	}
 	for flags, says := range map[string]string{
-		"-c retention.ms=soon": "want -1 to", "-c retention.mss=1": "Unknown topic config", "-r 7": "replication factor",
+		"-c retention.ms=soon": "want a time with its unit", "-c retention.mss=1": "Unknown topic config", "-r 7": "replication factor",
 		"-c retention.ms=5 --retention 1d": "contradicts", "-c cleanup.policy=delete --compact": "contradicts",
 	} {
 		wantExit(t, r.environ, "topic create n.t "+flags, ExitError, says)

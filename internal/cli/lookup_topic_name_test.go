@@ -53,7 +53,7 @@ func TestBothSpellingsGiveKafkasKeyHash(t *testing.T) {
 	wantOutput(t, environ, "topic create s.a -o json", `"key_hash":"kafka"`)
 	wantOutput(t, environ, "topic create s.b --set key_hash=iggy -o json", `"key_hash":"iggy"`)
 	wantOutput(t, environ, "topic create s c 1 -o json", `"key_hash":"kafka"`)
-	wantExit(t, environ, "topic create s d --retention 1h", ExitOK, "Topic s.d is created.", "--set 'retention.ms=1h'")
+	wantExit(t, environ, "topic create s d --retention 1h", ExitOK, "Topic s.d is created.", "--keep-unread")
 	wantOutput(t, environ, "topic create s.e --set retention.ms=1h -o json", `"message_expiry":"1h0m0s"`)
 }
 

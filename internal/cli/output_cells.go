@@ -3,7 +3,6 @@ package cli
 import (
 	"fmt"
 
-	"galgo"
 	"galgo/internal/api/when"
 	"galgo/internal/cli/human"
 )
@@ -34,19 +33,6 @@ func dateCell(µs uint64) dualCell {
 		return dualCell{when.Timestamp(µs), date}
 	}
 	return dualCell{when.Unset, when.Unset}
-}
-
-// optionCell is the value of a topic option, followed by a remark.
-func optionCell(o galgo.Header, remark string) dualCell {
-	plain := o.Value.String()
-	switch n, err := o.Value.Uint64(); {
-	case err != nil:
-	case o.Key.String() == galgo.OptionMessageExpiry:
-		plain = human.PlainDuration(n)
-	case o.Key.String() == galgo.OptionMaxTopicSize:
-		plain = human.PlainLimit(n)
-	}
-	return dualCell{plain + remark, shownOption(o) + remark}
 }
 
 func cellText(cell any, humanized bool) string {

@@ -27,8 +27,8 @@ each disk has, and fails unless that is about half with six nodes.`,
 		flags: func(fs *flagSet) {
 			flags = fs
 			fs.StringVar(&scenario, "scenario", "failover", "failover or grow")
-			fs.DurationVar(&d.Duration, "duration", time.Minute, "how long to run")
-			fs.DurationVar(&d.KillInterval, "every", 5*time.Second, "how often the primary is killed")
+			spanVar(fs, &d.Duration, "duration", time.Minute, "how long to run")
+			spanVar(fs, &d.KillInterval, "every", 5*time.Second, "how often the primary is killed")
 			fs.IntVar(&d.Nodes, "nodes", 3, "nodes of the cluster: 3, 5 or 7")
 			fs.StringVar(&d.Dir, "dir", "", "directory for data and logs, which is kept (default: a temporary directory, removed on success)")
 		},

@@ -66,7 +66,7 @@ func (f *simFlags) register(fs *flagSet) {
 	fs.BoolVar(&f.trace, "trace", false, "print every event")
 	fs.BoolVar(&f.untilFailure, "until-failure", false, "continue after the last seed, until one fails")
 	fs.IntVarP(&f.jobs, "jobs", "j", runtime.NumCPU(), "number of worker processes")
-	fs.DurationVar(&f.limit, "limit", 5*time.Minute, "wall-clock timeout per seed; a seed that exceeds it fails")
+	spanVar(fs, &f.limit, "limit", 5*time.Minute, "wall-clock timeout per seed; a seed that exceeds it fails")
 	fs.BoolVar(&f.worker, "worker", false, "print results for the process that started this one")
 	_ = fs.MarkHidden("worker")
 }

@@ -74,12 +74,10 @@ func topicOf(t namedTopic) topic {
 	v := topic{
 		ID: t.ID, CreatedAt: when.Timestamp(t.CreatedAt), Name: t.Name, FullName: t.fullName, Size: t.Size, MaxSize: human.PlainLimit(t.MaxSize),
 		Compression: t.Compression.String(), Expiry: human.PlainDuration(t.MessageExpiry), Messages: t.MessagesCount, Count: t.PartitionsCount,
-		Options: make(map[string]string), Restoring: t.Restoring, Mirror: t.Mirror, Incomplete: t.isIncomplete(),
+		Restoring: t.Restoring, Mirror: t.Mirror, Incomplete: t.isIncomplete(),
 		TopicRetention: client.TopicRetention{Tier: t.tier},
 	}
-	for _, o := range append(t.DefaultOptions, t.Options...) {
-		v.Options[o.Key.String()] = o.Value.String()
-	}
+	v.Options = creationOptions(t.Topic, settingsInList(t.Topic))
 	v.KeyHash = orElse(v.Options[galgo.OptionKeyHash], galgo.KeyHashIggy.String())
 	return v
 }
@@ -126,7 +124,7 @@ func topicList(ctx context.Context, e *env, args []string) error {
 		defer noteMirrored(e, topics...)
 		t := topicTable(e.humanized(), topics...)
 		addTierColumns(ctx, e, c, t, topics)
-		addMarksColumn(ctx, e, c, t, topics)
+		addMarksColumn(e, t, topics)
 		return printList(e, topicViews(topics), t, slices.ContainsFunc(topics, namedTopic.isIncomplete))
 	})
 }
@@ -150,7 +148,7 @@ func topicListAll(ctx context.Context, e *env) error {
 		defer noteRestoring(e, topics...)
 		defer noteMirrored(e, topics...)
 		addTierColumns(ctx, e, c, t, topics)
-		addMarksColumn(ctx, e, c, t, topics)
+		addMarksColumn(e, t, topics)
 		return printList(e, topicViews(topics), t, slices.ContainsFunc(topics, namedTopic.isIncomplete))
 	})
 }
@@ -214,7 +212,7 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		t.add("ID", d.ID)
 		t.add("Created", dateCell(d.CreatedAt))
 		t.add("Name", d.Name)
-		if e.humanized() { // Scripts take the rows after a fixed number as options.
+		if e.humanized() { // Scripts take the rows after a fixed number as settings.
 			t.add("Full Name", fullName)
 		}
 		t.add(inBytes("Size"), sizeCell(d.Size))
@@ -226,14 +224,12 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		if e.humanized() && d.Mirror != "" {
 			t.add("Read-only", "while the mirror "+d.Mirror+" copies it")
 		}
-		if e.humanized() {
-			addSettings(&t, v.Settings)
-		} else {
-			addStoredSettings(&t, d.Topic, &v)
+		if len(v.Settings) > 0 {
+			v.Options = creationOptions(d.Topic, v.Settings)
 		}
+		addSettings(&t, &v)
 		addRetention(&t, &v.TopicRetention)
 		addCompaction(&t, v.Compaction)
-		defer noteUnreadKept(e, v.Settings)
 		defer noteSingleCopy(e, v.Tier)
 		defer noteRestoring(e, namedTopic{Topic: d.Topic, fullName: fullName})
 		defer noteMirrored(e, namedTopic{Topic: d.Topic, fullName: fullName})

@@ -128,7 +128,7 @@ func (t *topicChange) makeInSteps(ctx context.Context) (err error) {
 // warn says where a change that was made has less effect than it seems, or more.
 func (t *topicChange) warn(ctx context.Context) {
 	stream, topic := t.ids()
-	warnOfConfigsWithoutEffect(t.e, t.Configs)
+	warnOfConfigsWithoutEffect(ctx, t.e, t.c, stream, topic, t.Configs)
 	warnOfKeptMessages(ctx, t.e, t.c, stream, topic, t.Options)
 	warnOfHolders(ctx, t.e, t.c, stream, topic, changedLimits{age: t.Configs[schema.ConfigRetentionMs] != nil, size: t.Configs[schema.ConfigRetentionBytes] != nil})
 	if t.Name == "" {

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,6 +25,9 @@ func (s *topicSettings) configs(deleted []string) (map[string]*string, error) {
 	for _, name := range deleted {
 		all[strings.TrimSpace(name)] = nil
 	}
+	if s.keepUnread != "" {
+		all[schema.ConfigKeepUnread] = &s.keepUnread
+	}
 	for _, assignment := range s.set {
 		name, value, _ := strings.Cut(assignment, "=")
 		name = strings.TrimSpace(name)
@@ -39,14 +41,22 @@ func (s *topicSettings) configs(deleted []string) (map[string]*string, error) {
 	return all, nil
 }
 
-func warnOfConfigsWithoutEffect(e *env, configs map[string]*string) {
-	for _, name := range slices.Sorted(maps.Keys(configs)) {
-		if configs[name] != nil && schema.SettingOf(name).Effect == "" {
-			e.say("%s is stored for Kafka's clients, and has no effect here.", name)
+// warnOfConfigsWithoutEffect names what no view will show.
+func warnOfConfigsWithoutEffect(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier, configs map[string]*string) {
+	if len(configs) == 0 {
+		return
+	}
+	stored, _ := c.TopicRetention(ctx, stream, topic) // The change is made, whatever happens here.
+	for _, config := range stored.KafkaConfigs {
+		switch {
+		case configs[config.Name] == nil, config.HasEffect:
+		case schema.SettingOf(config.Name).Effect == "":
+			e.say("%s is stored for Kafka's clients, and has no effect here.", config.Name)
+		default:
+			e.say("%s is stored, and has no effect with the other settings of the topic, such as its cleanup.policy.", config.Name)
 		}
 	}
 }
-
 // declare creates the topic with a full name as a Kafka client would.
 func (f *topicCreation) declare(ctx context.Context, e *env, c *client.Client, name string, spec client.TopicSpec) error {
 	configs, err := f.configs(nil)
@@ -70,8 +80,8 @@ func (f *topicCreation) declare(ctx context.Context, e *env, c *client.Client, n
 	if err := c.Admin().CreateKafkaTopic(ctx, t); err != nil {
 		return err
 	}
-	warnOfConfigsWithoutEffect(e, configs)
-	ref, _ := c.FindTopic(ctx, name) // Only the warning needs it.
+	ref, _ := c.FindTopic(ctx, name) // Only the warnings need it.
+	warnOfConfigsWithoutEffect(ctx, e, c, galgo.NamedID(ref.Stream), galgo.NamedID(ref.Topic), configs)
 	if has, err := c.Admin().TopicReplicas(ctx, galgo.NamedID(ref.Stream), galgo.NamedID(ref.Topic)); err == nil && has.Replicas < int(factor) {
 		e.say("Warning: the topic has %s, not %d, because there are too few nodes. Only a server for development accepts that.", human.Count(uint64(has.Replicas), "replica"), factor)
 	}

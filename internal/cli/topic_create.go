@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 
 	"galgo"
@@ -17,13 +19,19 @@ import (
 // topicSettings has the flags with the options of a topic.
 type topicSettings struct {
 	retention, local, maxSize, keyHash, replicas, factor string
+	keepUnread                                           string // "true", "false", or empty without the flag
 	compact                                              bool
 	set                                                  []string
 }
 
 func (s *topicSettings) register(fs *flagSet) {
-	fs.StringVar(&s.retention, "retention", "", `age at which messages are deleted once consumers have read them, as 7d, "12 hours" or never`)
+	fs.StringVar(&s.retention, "retention", "", `age at which messages are deleted, as 7d, "12 hours" or never`)
 	fs.StringVarP(&s.maxSize, "max-topic-size", "m", "", `size above which old segments are deleted, as "10 GiB" or unlimited`)
+	fs.BoolFunc("keep-unread", "let the limits of age and size wait until every group and queue has read a message", func(text string) error {
+		on, err := strconv.ParseBool(text)
+		s.keepUnread = strconv.FormatBool(on)
+		return err
+	})
 	fs.StringVar(&s.local, "local-retention", "", "what each partition keeps on the disks, with the rest in store.url: as 7d, 10GB, unlimited or off")
 	fs.BoolVar(&s.compact, "compact", false, "keep only the last message of each key")
 	fs.StringVar(&s.keyHash, "key-hash", "", "kafka (the default), librdkafka or iggy: whose partition for a key galgo chooses; custom if producers have a partitioner of their own")
@@ -36,9 +44,11 @@ func (s *topicSettings) register(fs *flagSet) {
 // options returns the options that flags and arguments give. words is [COMPRESSION] [EXPIRY...].
 func (s *topicSettings) options(words []string) ([]galgo.Header, error) {
 	var all []galgo.Header
+	var unreadable error
 	add := func(key, value string) {
 		if value != "" {
-			all = append(all, galgo.Header{Key: galgo.StringValue(key), Value: optionValue(key, value)})
+			o, err := optionOf(key, value)
+			all, unreadable = append(all, o), cmp.Or(unreadable, err)
 		}
 	}
 	if len(words) > 0 && !beginsExpiry(words[0]) {
@@ -70,7 +80,7 @@ func (s *topicSettings) options(words []string) ([]galgo.Header, error) {
 		}
 		all = append(all, o)
 	}
-	return all, nil
+	return all, unreadable
 }
 
 // beginsExpiry tells an expiry from a compression. none is both, and has always been the compression.
@@ -95,14 +105,14 @@ func topicCreateCommand() *command {
 created too. A name without a dot is in the stream kafka. A topic has one
 partition unless you give more, and the server's default retention.
 
-Keys go to the partitions that Kafka's Java client chooses. --set retention.ms=7d
-deletes all messages at that age; --retention keeps those that are unread.
+Keys go to the partitions that Kafka's Java client chooses. --retention and -m
+delete messages whether or not they have been read, unless you add --keep-unread.
 With a config of Kafka, or with -r REPLICAS, the topic gets the defaults that it
 would get from a Kafka client.
 
 NAME may also be two arguments, STREAM TOPIC. The stream must then exist.
 COMPRESSION is none or gzip, and EXPIRY is the same as --retention.`,
-		example:  "  galgo topic create shop.orders\n  galgo topic create shop.clicks --partitions 6 --set retention.ms=7d\n  galgo topic create shop.customers --compact --set compaction_max_lag=1h\n  galgo topic create shop audit 1 7 days",
+		example:  "  galgo topic create shop.orders\n  galgo topic create shop.clicks --partitions 6 --retention 7d\n  galgo topic create shop.jobs --retention 1d --keep-unread\n  galgo topic create shop.customers --compact --set max.compaction.lag.ms=1h",
 		args:     atLeast(1),
 		connects: true,
 		flags: func(fs *flagSet) {
@@ -148,8 +158,9 @@ func (f *topicCreation) run(ctx context.Context, e *env, args []string) (err err
 		if err := create(ctx, c, stream); !isMissing(err) {
 			return err
 		}
-		if err := checkOptions(spec.Options, checkForNewTopic(spec)); err != nil { // A refused topic must leave no stream behind.
-			return explainOptions(err, spec.Options, checkForNewTopic(spec))
+		fitted := withFittingSegments(spec).Options
+		if err := checkOptions(fitted, checkForNewTopic(spec)); err != nil { // A refused topic must leave no stream behind.
+			return explainOptions(err, fitted, checkForNewTopic(spec))
 		}
 		_, err := c.CreateStream(ctx, args[0])
 		if err != nil && exitOf(err) != ExitExists {
@@ -180,7 +191,13 @@ func (f *topicCreation) spec(g *globals, name string, words []string) (spec clie
 		return spec, err
 	}
 	options, err := f.options(words)
-	return client.TopicSpec{Name: name, Partitions: count, Options: schema.WithFittingSegments(options)}, err
+	return client.TopicSpec{Name: name, Partitions: count, Options: options}, err
+}
+
+// withFittingSegments is for a request in Iggy's protocol. A declaration takes any limit of size.
+func withFittingSegments(spec client.TopicSpec) client.TopicSpec {
+	spec.Options = schema.WithFittingSegments(spec.Options)
+	return spec
 }
 
 func checkForNewTopic(spec client.TopicSpec) func(codec.Options) error {
@@ -196,31 +213,36 @@ func (f *topicCreation) isDeclared() bool {
 	return f.fs.Changed("r") || f.factor == "-1" || slices.ContainsFunc(f.set, isConfig)
 }
 
-// store returns the details of the new topic, unless it was declared.
-func (f *topicCreation) store(ctx context.Context, e *env, c *client.Client, stream galgo.Identifier, spec client.TopicSpec) (d client.TopicDetails, refusal error) {
+func (f *topicCreation) store(ctx context.Context, e *env, c *client.Client, stream galgo.Identifier, spec client.TopicSpec) (refusal error) {
 	if !f.isDeclared() {
-		d, refusal = c.Admin().CreateTopicIn(ctx, stream, spec)
-		refusal = explainTier(ctx, c, explainOptions(refusal, spec.Options, checkForNewTopic(spec)))
-		if code, _ := galgo.CodeOf(refusal); code != galgo.CodeInvalidReplicationFactor || f.factor == "" {
-			return d, refusal
+		plain := withFittingSegments(spec)
+		if f.keepUnread == "true" {
+			plain.Options = append(slices.Clip(plain.Options), client.TopicOption(galgo.OptionKeepUnread, galgo.BoolValue(true)))
+		}
+		_, refusal = c.Admin().CreateTopicIn(ctx, stream, plain)
+		refusal = explainTier(ctx, c, explainOptions(refusal, withFittingSegments(spec).Options, checkForNewTopic(spec)))
+		// Only a declaration takes a factor above the number of nodes, or keep.unread until the cluster is upgraded.
+		code, _ := galgo.CodeOf(refusal)
+		if (code != galgo.CodeInvalidReplicationFactor || f.factor == "") && (code != galgo.CodeUnsupportedOptionKey || f.keepUnread != "true") {
+			return refusal
 		}
 	}
 	if stream.Kind == galgo.IdentifierNumeric {
 		s, err := c.Stream(ctx, stream)
 		if err != nil {
-			return d, err
+			return err
 		}
 		stream = galgo.NamedID(s.Name)
 	}
 	err := f.declare(ctx, e, c, topicname.Join(stream.Name, spec.Name), spec)
 	if code, _ := galgo.CodeOf(err); refusal != nil && exitOf(err) == ExitError && code != galgo.CodeInvalidReplicationFactor {
-		return d, refusal
+		return refusal
 	}
-	return d, err
+	return err
 }
 
 func (f *topicCreation) create(ctx context.Context, e *env, c *client.Client, stream galgo.Identifier, spec client.TopicSpec) error {
-	d, err := f.store(ctx, e, c, stream, spec)
+	err := f.store(ctx, e, c, stream, spec)
 	created := err == nil
 	if !created {
 		if !f.ifNotExists || exitOf(err) != ExitExists {
@@ -228,32 +250,31 @@ func (f *topicCreation) create(ctx context.Context, e *env, c *client.Client, st
 		}
 		e.say("The topic exists already, and is not changed.")
 	}
-	if d.Name == "" {
-		if d, err = c.Topic(ctx, stream, galgo.NamedID(spec.Name)); created && isDenied(err) {
-			e.say("The topic is created. The user may not see it.")
-			return nil
-		} else if err != nil {
-			return err
-		}
+	d, err := c.Topic(ctx, stream, galgo.NamedID(spec.Name))
+	if created && isDenied(err) {
+		e.say("The topic is created. The user may not see it.")
+		return nil
+	}
+	if err != nil {
+		return err
 	}
 	name, err := fullNameOf(ctx, c, stream, d.Topic)
 	if created && err == nil {
 		e.say("Topic %s is created.", escape.Text(name))
-		f.noteKeptMessages(e, d.Topic)
+		noteUnread(e, d.Topic)
 	}
 	t := namedTopic{Topic: d.Topic, fullName: name}
 	return errors.Join(err, e.print(topicOf(t), topicTable(e.humanized(), t)))
 }
 
-// noteKeptMessages says that an age limit of galgo is not the one that users of Kafka know.
-func (f *topicCreation) noteKeptMessages(e *env, t client.Topic) {
-	configs, _ := f.configs(nil)
-	if f.retention != "" && t.MessageExpiry != galgo.Never && configs[schema.ConfigKeepUnread] == nil {
-		e.say("%s", keepsUnreadNote(f.retention))
+// noteUnread says what the limits of a topic do with unread messages, which depends on what users know from elsewhere.
+func noteUnread(e *env, t client.Topic) {
+	switch {
+	case t.DeletesUnread:
+		e.say("Its retention deletes messages whether or not they have been read. To keep the unread ones, use --keep-unread.")
+	case hasLimit(t):
+		e.say("Its retention keeps what a group or a queue has not read.")
 	}
 }
 
-func keepsUnreadNote(age string) string {
-	return "By default, --retention keeps what a consumer with a stored offset has not read. To delete that too, use " +
-		shellWords("--set", schema.ConfigRetentionMs+"="+age) + " instead."
-}
+func hasLimit(t client.Topic) bool { return t.MessageExpiry != galgo.Never || t.MaxSize != galgo.Never }

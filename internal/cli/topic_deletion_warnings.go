@@ -39,19 +39,12 @@ func warnOfKeptMessages(ctx context.Context, e *env, c *client.Client, stream, t
 	has := func(key string) bool {
 		return slices.ContainsFunc(options, func(o galgo.Header) bool { return o.Key.String() == key })
 	}
-	changed := changedLimits{age: has(galgo.OptionMessageExpiry), size: has(galgo.OptionMaxTopicSize)}
-	for _, o := range options {
-		if o.Key.String() == galgo.OptionMessageExpiry {
-			changed.expiry = shownOption(o)
-		}
-	}
-	warnOfHolders(ctx, e, c, stream, topic, changed)
+	warnOfHolders(ctx, e, c, stream, topic, changedLimits{age: has(galgo.OptionMessageExpiry), size: has(galgo.OptionMaxTopicSize)})
 }
 
 // changedLimits says which limits of retention an update has set, as options or as Kafka's configs.
 type changedLimits struct {
 	age, size bool
-	expiry    string // the value of the option for the age, if that is given
 }
 
 func warnOfHolders(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier, changed changedLimits) {
@@ -66,7 +59,11 @@ func warnOfHolders(ctx context.Context, e *env, c *client.Client, stream, topic 
 	if isSet(r.Settings, galgo.OptionProtected) {
 		e.say("Warning: The topic is protected, but its retention still deletes the messages that the new limit does not keep.")
 	}
-	if !keepsUnread(r.KafkaConfigs, changed) {
+	if !isSet(r.Settings, schema.ConfigKeepUnread) {
+		d, _ := c.Topic(ctx, stream, topic)
+		if d.DeletesUnread {
+			noteUnread(e, d.Topic)
+		}
 		return
 	}
 	list, _ := c.TopicOffsets(ctx, stream, topic)
@@ -78,21 +75,7 @@ func warnOfHolders(ctx context.Context, e *env, c *client.Client, stream, topic 
 		}
 	}
 	if last.Lag > 0 {
-		e.say("Retention keeps unread messages, unless keep_unread is off: %s %s is %s behind in partition %d. See galgo offset list and galgo offset delete.",
+		e.say("Retention keeps unread messages: %s %s is %s behind in partition %d. See galgo offset list.",
 			last.Kind, escape.Text(last.Name), lagTotal{messages: last.Lag, atMost: last.AtMost}, last.Partition)
-	} else if _, err := galgo.ParseDuration(changed.expiry); err == nil {
-		e.say("%s", keepsUnreadNote(changed.expiry))
 	}
-}
-
-// keepsUnread reports whether consumers can hold back a changed limit.
-func keepsUnread(configs []client.KafkaConfig, changed changedLimits) bool {
-	set := map[string]string{}
-	for _, c := range configs {
-		set[c.Name] = c.Value
-	}
-	if asked := set[schema.ConfigKeepUnread]; asked != "" {
-		return asked == "true"
-	}
-	return changed.age && set[schema.ConfigRetentionMs] == "" || changed.size && set[schema.ConfigRetentionBytes] == ""
 }

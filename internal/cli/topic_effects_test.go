@@ -8,21 +8,19 @@ import (
 	"galgo/internal/protocol/kafka/kafkatest"
 )
 
-func TestTopicMarksWhatHasNoEffect(t *testing.T) {
+func TestATopicShowsOnlyWhatHasAnEffect(t *testing.T) {
 	t.Parallel()
 	n := kafkatest.Start(t)
-	n.Topic("flat", 1, "min.cleanable.dirty.ratio=0.1")
+	n.Topic("flat", 1, "min.cleanable.dirty.ratio=0.1", "index.interval.bytes=8192")
+	n.Topic("table", 1, "cleanup.policy=compact", "retention.ms=1000")
 	n.Topic("packed", 1, "compression.type=uncompressed")
 	environ := []string{"GALGO_ADDRESS=" + n.Node.Node.Addr().String(), "GALGO_HOME=" + t.TempDir()}
 	must(t, environ, "topic update kafka packed packed gzip")
-	for _, test := range []struct{ topic, want string }{
-		{"packed", `gzip \(no effect\)`},
-		{"packed", `compression\.type.*uncompressed`},
-		{"flat", `min\.cleanable\.dirty\.ratio.*0\.1 \(no effect\)`},
-	} {
-		shown := must(t, environ, "topic get kafka "+test.topic).stdout
-		if !regexp.MustCompile(test.want).MatchString(shown) {
-			t.Errorf("topic %s does not show %s:\n%s", test.topic, test.want, shown)
+	wantOutput(t, environ, "topic get packed", "compression.type gzip")
+	for topic, hidden := range map[string]string{"packed": "compression_algorithm|uncompressed", "flat": "dirty|index", "table": `retention\.ms +1 second`} {
+		shown := must(t, environ, "topic get "+topic).stdout
+		if regexp.MustCompile(hidden).MatchString(shown) {
+			t.Errorf("topic %s shows %s:\n%s", topic, hidden, shown)
 		}
 	}
 }

@@ -4,9 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"galgo"
 	"galgo/internal/cli/escape"
@@ -15,34 +13,23 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// optionValue returns the value of a topic option. The server parses the text, except for expiry
-// formats that only this program prints, which are converted here.
-func optionValue(key, text string) galgo.Value {
-	if isDuration(key) {
-		if _, err := schema.ParseExpiry(text); err != nil {
-			if µs, ok := printedExpiry(text); ok {
-				return galgo.Uint64Value(µs)
-			}
-		}
-	}
-	return galgo.StringValue(text)
+// optionOf returns a topic option that somebody has typed.
+func optionOf(key, text string) (galgo.Header, error) {
+	value, err := schema.PlainOption(key, text)
+	return galgo.Header{Key: galgo.StringValue(key), Value: value}, err
 }
 
 func isDuration(key string) bool { return schema.SettingOf(key).Unit == schema.UnitAge }
 
-// printedExpiry parses the output of human.PlainDuration, in µs. It refuses other numbers without a unit: a
-// user who writes 7 and means days would lose messages after 7 µs.
-func printedExpiry(text string) (µs uint64, ok bool) {
-	if strings.EqualFold(text, "never") || text == strconv.FormatUint(galgo.Never, 10) {
-		return galgo.Never, true
+// plainOption returns the value of an option for scripts.
+func plainOption(key string, value galgo.Value) string {
+	switch n, err := value.Uint64(); {
+	case err == nil && key == galgo.OptionMessageExpiry:
+		return human.PlainDuration(n)
+	case err == nil && key == galgo.OptionMaxTopicSize:
+		return human.PlainLimit(n)
 	}
-	if digits, found := strings.CutSuffix(text, "µs"); found {
-		if n, err := strconv.ParseUint(digits, 10, 64); err == nil {
-			return n, true
-		}
-	}
-	d, err := time.ParseDuration(text)
-	return uint64(d / time.Microsecond), err == nil && d > 0 && d%time.Microsecond == 0
+	return value.String()
 }
 
 // shownOption returns the human-readable value of an option, in a form that commands accept.

@@ -73,11 +73,11 @@ func TestRefusedOptionsAreNamed(t *testing.T) {
 		"topic create shop x 1 none soon":                                            "message_expiry=soon: want a time with its unit",
 		"topic create shop x 1 none 7":                                               "message_expiry=7: want a time with its unit", // not 7 µs
 		"topic create shop x 1 -m lots":                                              "max_topic_size=lots: want bytes or a size",
-		"topic create shop x 1 -m 5":                                                 "max_topic_size=5: want bytes or a size such as \"10 GiB\", at least segment_size",
+		"topic create shop x 1 -m 5":                                                 "max_topic_size=5 B: want bytes or a size such as \"10 GiB\", at least segment_size",
 		"topic create shop x 1 --set enforce_fsync=maybe":                            "enforce_fsync=maybe: want true or false",
 		"topic create shop x 1 none never --set colour=red":                          "colour=red: there is no such option",
 		"topic update shop invoices invoices none soon":                              "message_expiry=soon: want a time with its unit",
-		"topic update shop invoices invoices --set segment_size=1MiB":                "segment_size=1MiB: it can only be set when a topic is created",
+		"topic update shop invoices invoices --set segment_size=1MiB":                "segment_size=1 MiB: it can only be set when a topic is created",
 	} {
 		wantExit(t, environ, line, ExitError, says)
 	}
@@ -89,7 +89,7 @@ func TestCompactionOptions(t *testing.T) {
 	must(t, environ, "topic create orders table 1 --set compaction=true --set compaction_min_lag=1.5s --set tombstone_retention=0")
 	must(t, environ, "topic update orders table table --set compaction_max_lag=2h --set segment_age=never")
 	shown := must(t, environ, "topic get orders table --output words").stdout
-	for _, want := range []string{`compaction\) +compact\n`, `compaction_min_lag\) +1 second 500`, `compaction_max_lag\) +2 hours`, `tombstone_retention\) +0\n`, `segment_age\) +unlimited`} {
+	for _, want := range []string{`cleanup.policy +compact\n`, `min.compaction.lag.ms +1 second 500`, `max.compaction.lag.ms +2 hours`, `delete.retention.ms +0\n`, `segment.ms +unlimited`} {
 		if !regexp.MustCompile(want).MatchString(shown) {
 			t.Errorf("no %s in:\n%s", want, shown)
 		}

@@ -47,7 +47,7 @@ func TestAProtectedTopicIsKeptInEveryProtocol(t *testing.T) {
 func TestAProtectedTopicKeepsItsUnreadMessagesAndItsQuotas(t *testing.T) {
 	t.Parallel()
 	environ := startNode(t)
-	must(t, environ, "topic create native --set protected=true --set message_expiry=1d --set max_topic_size=10GiB")
+	must(t, environ, "topic create native --keep-unread --set protected=true --set message_expiry=1d --set max_topic_size=10GiB")
 	must(t, environ, "topic create declared --set protected=true --set retention.ms=1d --set retention.bytes=10GiB")
 	for _, line := range []string{"topic update native --set keep.unread=false", "partition create native 1"} {
 		wantExit(t, environ, line, ExitError, "protected=false")

@@ -26,7 +26,7 @@ func queueWithDeadLetter(t *testing.T, environ []string, topic string) client.Qu
 func TestDeadLetterOutlastsRetentionAlone(t *testing.T) {
 	t.Parallel()
 	environ := live(t, 1)
-	must(t, environ, "topic create orders small 1 -m 1MiB")
+	must(t, environ, "topic create orders small 1 -m 1MiB --keep-unread")
 	must(t, environ, "message send orders small -p 0 poison")
 	q := queueWithDeadLetter(t, environ, "orders.small")
 	send := "message send orders small -p 0 " + strings.Repeat("m", 100<<10)

@@ -14,7 +14,7 @@ import (
 func TestHeldRetentionIsExplained(t *testing.T) {
 	t.Parallel()
 	environ := live(t, 1)
-	must(t, environ, "topic create orders small 1 -m 1MiB")
+	must(t, environ, "topic create orders small 1 -m 1MiB --keep-unread")
 	send := "message send orders small -p 0 " + strings.Repeat("m", 100<<10)
 	must(t, environ, send)
 	must(t, environ, "offset set 7 orders small 0 0")

@@ -45,7 +45,7 @@ func (a assignments) options() (all []galgo.Header) {
 
 func (a assignments) configs() (all []kadm.AlterConfig) {
 	for name, value := range a {
-		all = append(all, kadm.AlterConfig{Name: name, Value: new(schema.PlainConfig(name, value))})
+		all = append(all, kadm.AlterConfig{Name: name, Value: new(plainConfig(name, value))})
 	}
 	return all
 }
@@ -222,7 +222,7 @@ func (r *settingsRig) read(topic string, s *schema.Setting, name, value string) 
 		noError(r.t, err)
 		i := slices.IndexFunc(described[0].Configs, func(c kadm.Config) bool { return c.Key == s.Config })
 		c := described[0].Configs[max(i, 0)]
-		sameValue := c.MaybeValue() == schema.PlainConfig(s.Config, value) || name == galgo.OptionCompaction && c.MaybeValue() == "compact"
+		sameValue := c.MaybeValue() == plainConfig(s.Config, value) || name == galgo.OptionCompaction && c.MaybeValue() == "compact"
 		want(i >= 0 && sameValue && c.Source == kmsg.ConfigSourceDynamicTopicConfig, "DescribeConfigs has %s=%s from %v", c.Key, c.MaybeValue(), c.Source)
 	}
 	if s.Option != "" {
@@ -240,8 +240,12 @@ func (r *settingsRig) read(topic string, s *schema.Setting, name, value string) 
 	noError(r.t, json.Unmarshal([]byte(r.Do("GET /v1/topics/s."+topic, "").Body), &overHTTP))
 	want(slices.Equal(overHTTP.Settings, retention.Settings), "/v1 has %v, and the Go client %v", overHTTP.Settings, retention.Settings)
 	rows := slices.DeleteFunc(overHTTP.Settings, func(row client.TopicSetting) bool {
-		return row.Name != s.Option && row.Name != s.Config && row.Name != s.PartOf
+		shownAs := map[string]string{galgo.OptionCompressionAlgorithm: schema.ConfigCompression, galgo.OptionSegmentSize: schema.ConfigSegmentBytes}
+		return row.Name != s.Option && row.Name != s.Config && row.Name != s.PartOf && row.Name != shownAs[s.Option]
 	})
+	if !s.HasEffect("", schema.LevelKnown) && len(rows) == 0 { // It has none in this topic.
+		return faults
+	}
 	if len(rows) != 1 {
 		return append(faults, fmt.Sprintf("the settings have it %d times: %v", len(rows), rows))
 	}
@@ -249,25 +253,27 @@ func (r *settingsRig) read(topic string, s *schema.Setting, name, value string) 
 	sameValue := row.Value == value || row.Name == s.PartOf || name == galgo.OptionCompaction && row.Value == "compact"
 	want(sameValue && row.Origin == "topic", "the settings have %+v", row)
 	printed := strings.Join(strings.Fields(must(r.t, r.environ, "topic get s."+topic+" -o words").stdout), " ")
-	want(strings.Count(printed, " "+withRemarks(row.Name, row.Alias)+" "+row.Value) == 1 && !strings.Contains(printed, "922337"), "topic get prints %s", printed)
+	want(strings.Count(printed, " "+row.Name+" "+row.Value) == 1 && !strings.Contains(printed, "922337"), "topic get prints %s", printed)
 	return faults
 }
 
 func TestEveryViewSaysThatUnreadMessagesAreKept(t *testing.T) {
 	r := newToolsRig(t, 1, "retention.ms=60000")
 	kafka := kadm.NewClient(r.Kafka())
-	must(t, r.environ, "topic create kept.t --retention 1m --set protected=true")
-	wantOutput(t, r.environ, "topic get kept.t -o words", "message_expiry 1 minute (keeps unread messages) protected true", "keep.unread true (default of the node)")
-	wantExit(t, r.environ, "topic get kept.t", ExitOK, "keeps unread messages")
+	must(t, r.environ, "topic create kept.t --retention 1m --keep-unread --set protected=true")
+	wantOutput(t, r.environ, "topic get kept.t -o words", "retention.ms 1 minute (keeps unread messages) keep.unread true protected true")
+	wantOutput(t, r.environ, "topic get kept.t", "keep.unread true")
 	wantOutput(t, r.environ, "topic list -o words", "1 minute unlimited no protected, keeps unread s.t")
 	wantOutput(t, r.environ, "topic get s.t -o words", "retention.ms 1 minute (deletes unread messages too)")
 	wantExit(t, r.environ, "topic update kept.t --retention 2m", ExitOK, "protected, but its retention still deletes")
 	r.Do("GET /v1/topics?stream=kept", "").Want(200, `"keeps_unread":true`, `"protected":true`)
 
-	must(t, r.environ, "topic create freed.t --retention 1m --set keep.unread=false")
-	wantOutput(t, r.environ, "topic get freed.t -o words", "message_expiry 1 minute (deletes unread messages too)")
+	wantExit(t, r.environ, "topic create freed.t --retention 1m", ExitOK, "whether or not they have been read", "--keep-unread")
+	wantOutput(t, r.environ, "topic get freed.t -o words", "retention.ms 1 minute (deletes unread messages too)")
+	_, err := r.Client().CreateTopic(t.Context(), galgo.NamedID("kept"), client.TopicSpec{Name: "iggy", Partitions: 1})
+	noError(t, err)
 	// Declarative tools compare, and MirrorMaker copies, only the configs whose source is the topic.
-	for topic, want := range map[string]string{"kept.t": "true STATIC_BROKER_CONFIG", "freed.t": "false DYNAMIC_TOPIC_CONFIG", "s.t": ""} {
+	for topic, want := range map[string]string{"kept.iggy": "true STATIC_BROKER_CONFIG", "kept.t": "true DYNAMIC_TOPIC_CONFIG", "freed.t": "", "s.t": ""} {
 		described, err := kafka.DescribeTopicConfigs(t.Context(), topic)
 		noError(t, err)
 		got := ""
@@ -303,14 +309,14 @@ func TestAMirroredTopicIsMarkedAndShowsWhatItsSourceHasSet(t *testing.T) {
 
 	wantOutput(t, r.environ, "topic list -o words", "no read-only")
 	wantOutput(t, r.environ, "topic get s.t -o words",
-		"Read-only while the mirror old copies it retention.ms 1 minute (deletes unread messages too) key_hash kafka", "cleanup.policy (compaction) delete (default)")
+		"Read-only while the mirror old copies it retention.ms 1 minute (deletes unread messages too) key_hash kafka", "cleanup.policy delete (default)")
 	r.Do("POST"+toolsTopic+"/options", `{"options":{"retention.ms":"1d"}}`).Want(409, "read-only")
 }
 
 func TestTopicsKeepingUnreadAreThoseThatTheUserSees(t *testing.T) {
 	t.Parallel()
 	environ := startNode(t)
-	for _, line := range []string{"topic create s.kept --retention 1d", "topic create s.freed -c retention.ms=1d", "topic create hidden.kept --retention 1d",
+	for _, line := range []string{"topic create s.kept --retention 1d --keep-unread", "topic create s.freed -c retention.ms=1d", "topic create hidden.kept --retention 1d --keep-unread",
 		"user create app app-secret -s s:r_top"} {
 		must(t, environ, line)
 	}
@@ -321,4 +327,9 @@ func TestTopicsKeepingUnreadAreThoseThatTheUserSees(t *testing.T) {
 	if err != nil || !slices.Equal(names, []string{"s.kept"}) {
 		t.Errorf("got %q, %v", names, err)
 	}
+}
+
+func plainConfig(name, value string) string {
+	plain, _ := schema.PlainConfig(name, value)
+	return plain
 }

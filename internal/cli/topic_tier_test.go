@@ -26,7 +26,7 @@ func TestLocalRetentionInBothSpellings(t *testing.T) {
 	r.expect("topic create shop.log --local-retention 2s,10GB", ExitOK)
 	r.expect("topic create shop.table --compact", ExitOK)
 	r.expect(get, ExitOK, "local_retention 2s,10GB", "Cold 0 B", "one copy")
-	r.expect("topic get shop.log", ExitOK, "local.retention.ms 2000")
+	r.expect("topic get shop.log", ExitOK, "local_retention 2s,10GB")
 	r.expect("topic list --output words", ExitOK, "Local Cold To Upload")
 	r.expect("topic list shop --output json", ExitOK, `"cold_bytes":0`)
 	if got := run([]string{"cluster", "status"}, r.environ, ""); !strings.Contains(got.stderr, "galgo backup copy") {
@@ -47,7 +47,7 @@ func TestLocalRetentionInBothSpellings(t *testing.T) {
 	r.expect(update+"--set local.retention.bytes=-2", ExitOK)
 	r.expect(get, ExitOK, "local_retention 2s ")
 	r.expect(update+"--set remote.storage.enable=false", ExitOK)
-	r.expect(get, ExitOK, "local.retention.ms 2 seconds (no effect)")
+	r.expect(get, ExitOK, "remote.storage.enable false")
 	r.expect("topic create shop.years --local-retention 9y,1GB", ExitOK)
 	r.expect("topic get shop.years --output words", ExitOK, "local_retention 9y,1GB")
 	r.expect("backup create", ExitOK)

@@ -58,7 +58,7 @@ func TestBadStoreSettingsAreRefusedByCause(t *testing.T) {
 		"backup.keep_daily=0":                             "want store.url",
 		"store.url=/b,backup.keep_last=0":                 "backup.keep_last",
 		"store.url=/b,backup.interval=15M":                "want min or month",
-		"store.rate=10Mbit/s":                             "want a number of bytes",
+		"store.rate=10Mbit/s":                             "want bytes or a size",
 		"store.endpoint=minio:9000":                       "https://",
 		"store.endpoint=https://ann:s3cret@minio":         "store.secret_access_key",
 		"store.endpoint=https://minio/bucket":             "store.url",

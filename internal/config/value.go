@@ -136,7 +136,7 @@ func wantOf(p any) string {
 	case *float64:
 		return numberWant
 	case *ByteSize:
-		return sizeWant
+		return "want a size such as 64 MiB"
 	case *time.Duration:
 		return durationWant
 	case *Expiry:

@@ -271,8 +271,9 @@ func (e *Engine) openMetadata(d disk.Disk, cluster [16]byte, o Options) (err err
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: walSpares, Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault,
 		CheckpointSlots: uint64(c.Metadata.JournalSlots), CheckpointMargin: uint64(c.Metadata.CheckpointMargin),
 		CheckpointBytes: int64(c.Metadata.CheckpointBytes), PartitionsMax: c.Metadata.PartitionsMax, ChooseNodes: o.ChooseNodes, LevelServed: e.levelServed, Single: !o.inCluster(), MinReplicas: c.Cluster.ReplicasFloor(),
-		Feed:    feed.Capacity{Resources: c.Metadata.ChangeLogResources, Activity: c.Metadata.ChangeLogActivity},
-		Publish: e.publish, Changed: e.applyChanges, Busy: func(g *metadata.ConsumerGroup) []uint32 { return e.members.Busy(e.meta.View(), g) }, HandOvers: e.members.HandOvers, FirstOffset: e.startOfNewGroup, AbsenceTicks: absenceTicks(c.Heartbeat.Interval, o.Timing), Absent: e.replicas.absent.Load, Installed: e.reconcileGroups, CaughtUp: func() { e.recoverLate(d, o) }, OnPrimary: e.setLeader, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
+		DeletesUnread: !c.DataMaintenance.Messages.Hold,
+		Feed:          feed.Capacity{Resources: c.Metadata.ChangeLogResources, Activity: c.Metadata.ChangeLogActivity},
+		Publish:       e.publish, Changed: e.applyChanges, Busy: func(g *metadata.ConsumerGroup) []uint32 { return e.members.Busy(e.meta.View(), g) }, HandOvers: e.members.HandOvers, FirstOffset: e.startOfNewGroup, AbsenceTicks: absenceTicks(c.Heartbeat.Interval, o.Timing), Absent: e.replicas.absent.Load, Installed: e.reconcileGroups, CaughtUp: func() { e.recoverLate(d, o) }, OnPrimary: e.setLeader, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
 	if err == nil {
 		e.publish(e.meta.View(), e.meta.CommitMin())

@@ -32,7 +32,7 @@ type retention struct {
 	enabled  bool
 	configs  schema.TopicConfigs // see Options.CompactionConfigs
 	cleaners shard.CleanerQueues
-	hold     bool // keep messages that a consumer with a stored offset has not read
+	hold     bool // optionsKeep of schema.TopicOptions.Limits
 
 	pass   atomic.Pointer[Pass] // nil before the first
 	passes atomic.Uint64
@@ -66,16 +66,6 @@ func (l limits) Revision() uint64 { return 1 + l.commit.Load() + l.retention.pas
 
 func (l limits) Rule(id vsr.GroupID) partition.Retention {
 	return l.retentionOf(id, l.retention.pass.Load())
-}
-
-func (l limits) Unread(id vsr.GroupID, now uint64) (offset uint64, groups int) {
-	view := l.View()
-	p, ok := view.PartitionOf(uint64(id))
-	if !ok {
-		return 0, 0
-	}
-	t, _ := view.TopicOf(p)
-	return view.FirstUnread(uint64(id), now), int(t.ConsumerGroups)
 }
 
 // transactionForgotten implements data.Config.TransactionForgotten.
@@ -116,13 +106,54 @@ func (e *Engine) ruleOf(view *metadata.View, p *metadata.Partition, t *metadata.
 	if view.Queues().Len() > 0 {
 		r.Queues = topicQueues{e, t.Stream, t.ID}
 	}
+	if t.ConsumerGroups > 0 {
+		r.Groups = topicGroups{e, p.Group}
+	}
 	r.Mirrored = view.IsMirroredGroup(p.Group)
 	r.Point.Stable, r.Point.Next, r.Point.Kept = view.KeptPoint(p.Group)
 	r.GroupsExpire = !t.IdleGroupsHold()
 	return r
 }
 
-// topicQueues implements partition.DeclaredQueues. It holds no view, because an idle partition caches its rule for ever.
+// topicGroups implements partition.DeclaredGroups. It holds no view, because an idle partition caches its rule for ever.
+type topicGroups struct {
+	engine    *Engine
+	partition uint64
+}
+
+func (t topicGroups) Len() int {
+	view := t.engine.View()
+	p, ok := view.PartitionOf(t.partition)
+	if !ok {
+		return 0
+	}
+	topic, _ := view.TopicOf(p)
+	return int(topic.ConsumerGroups)
+}
+
+func (t topicGroups) All(yield func(partition.DeclaredGroup) bool) {
+	view, now := t.engine.View(), uint64(0)
+	p, ok := view.PartitionOf(t.partition)
+	if !ok {
+		return
+	}
+	if pass := t.engine.retention.pass.Load(); pass != nil {
+		now = pass.Now
+	}
+	topic, _ := view.TopicOf(p)
+	for g := range view.ConsumerGroups(topic) {
+		declared := partition.DeclaredGroup{ID: g.ID, CreatedAt: g.CreatedAt, Coordinated: g.KeepsOffsets()}
+		if declared.Coordinated {
+			committed, _ := g.Subscription.Offset(p.ID)
+			declared.Next, declared.Idle = uint64(max(committed.Next, 0)), !view.HoldsMessages(g, now)
+		}
+		if !yield(declared) {
+			return
+		}
+	}
+}
+
+// topicQueues implements partition.DeclaredQueues. It holds no view either.
 type topicQueues struct {
 	engine        *Engine
 	stream, topic uint32
@@ -148,24 +179,19 @@ func (t topicQueues) Creator(id uint32) uint32 {
 	return 0
 }
 
-// topicRetention returns the limits of each partition of a topic. A limit that was set through
-// Kafka's protocol has Kafka's meaning: the size is the minimum that is retained, and unread
-// messages are deleted too.
+// topicRetention returns the limits of each partition of a topic.
 func topicRetention(t *metadata.Topic, hold bool) (r partition.Retention) {
 	o := &t.Options
-	configExpiry, configSize := o.ConfiguredRetention(t.Partitions)
-	holds := func(setByConfig bool) bool { return o.Configs.KeepsUnread(hold && !setByConfig) }
-	if o.MessageExpiry != galgo.Never && o.MessageExpiry != 0 {
-		r.Expiry, r.HoldExpiry = o.MessageExpiry, holds(o.MessageExpiry == configExpiry)
+	l := o.Limits(t.Partitions, hold)
+	r.RollBytes, r.KeepUnread = o.Configs.Scaled(schema.ConfigSegmentBytes, 1), l.KeepUnread && l.Any()
+	if l.Age != galgo.Never {
+		r.Expiry = l.Age
 	}
-	r.RollBytes = o.Configs.Scaled(schema.ConfigSegmentBytes, 1)
-	switch o.MaxTopicSize {
-	case galgo.Never, 0:
-	case configSize:
-		r.Keep, r.HoldBytes = o.Configs.Scaled(schema.ConfigRetentionBytes, 1), holds(true)
-		r.Bytes = max(r.Keep, 1)
-	default:
-		r.Bytes, r.HoldBytes = max(o.MaxTopicSize/uint64(t.Partitions), quotaMin), holds(false)
+	switch {
+	case l.PartitionBytes != galgo.Never:
+		r.Bytes, r.Keep = max(l.PartitionBytes, 1), l.PartitionBytes
+	case l.TopicBytes != galgo.Never:
+		r.Bytes = max(l.TopicBytes/uint64(t.Partitions), quotaMin)
 		// Deleting an oversized segment must not remove most of the quota.
 		r.Keep = r.Bytes / 4 * 3
 		r.RollBytes = min(r.RollBytes, r.Bytes/segmentsPerQuota)
@@ -174,10 +200,10 @@ func topicRetention(t *metadata.Topic, hold bool) (r partition.Retention) {
 		r.RollBytes = 0
 	}
 	switch age := o.Configs.Scaled(schema.ConfigSegmentMs, 1000); {
-	case r.Expiry|r.Bytes == 0:
+	case !l.Any():
 	case age != galgo.Never:
 		r.RollAge = age
-	case r.Expiry == configExpiry && o.Configs.Get(schema.ConfigSegmentMs) == "":
+	case r.Expiry != 0 && o.Configs.Get(schema.ConfigSegmentMs) == "":
 		r.RollAge = defaultSegmentAge
 	}
 	return r
@@ -249,27 +275,7 @@ func (e *Engine) Consumers(group uint64, done func(consumers []partition.Consume
 }
 
 func (l limits) consumers(d *data.Shard, group uint64) ([]partition.Consumer, bool) {
-	r := l.Rule(vsr.GroupID(group))
-	return d.Consumers(vsr.GroupID(group), r, committedConsumers(l.View(), group, r.Now))
-}
-
-// committedConsumers lists the consumer groups whose offsets in a partition are stored in the
-// metadata.
-func committedConsumers(view *metadata.View, group, now uint64) (consumers []partition.Consumer) {
-	p, ok := view.PartitionOf(group)
-	if !ok {
-		return nil
-	}
-	t, _ := view.TopicOf(p)
-	for g := range view.ConsumerGroups(t) {
-		if !g.KeepsOffsets() {
-			continue
-		}
-		if o, _ := g.Subscription.Offset(p.ID); o.Next > 0 {
-			consumers = append(consumers, partition.Consumer{Kind: galgo.ConsumerGroup, Key: g.ID, Offset: uint64(o.Next - 1), Abandoned: !view.HoldsMessages(g, now)})
-		}
-	}
-	return consumers
+	return d.Consumers(vsr.GroupID(group), l.Rule(vsr.GroupID(group)))
 }
 
 // resolveSegments turns a number of segments to delete into a range of offsets, and passes the

@@ -20,20 +20,27 @@ import (
 // consumer has not read, if that is configured, and follows a change of the options.
 func TestRetention(t *testing.T) {
 	const hour = 3600 * 1_000_000
+	createGroup := func(g *grouped) {
+		g.must(0, schema.OperationCreateConsumerGroup, schema.CreateGroupRequest{Stream: galgo.NamedID("s"), Topic: galgo.NamedID("r"), Name: "g"}.Append(nil))
+	}
 	for name, tt := range map[string]struct {
 		options []galgo.Header
 		prepare func(*grouped)
 		pass    time.Duration
 		first   uint64 // first offset that is left
 	}{
-		"nothing asked":         {nil, nil, 100 * time.Hour, 0},
-		"too young":             {expiry(10 * hour), nil, time.Hour, 0},
-		"too old":               {expiry(10 * hour), nil, 11 * time.Hour, 5},
-		"held":                  {expiry(10 * hour), func(g *grouped) { g.storeOffset(g.group("s", "r", 0), 5, 1) }, 11 * time.Hour, 2},
-		"held by a group":       {expiry(10 * hour), func(g *grouped) { g.unfenced(g.group("s", "r", 0), 0, 3) }, 11 * time.Hour, 4},
-		"held by Kafka clients": {expiry(10 * hour), func(g *grouped) { g.commitAsKafka("k", 3) }, 11 * time.Hour, 2},
-		"left by Kafka clients": {expiry(10 * hour), func(g *grouped) { g.commitAsKafka("k", 3) }, 8 * 24 * time.Hour, 5},
+		"nothing asked":                      {nil, nil, 100 * time.Hour, 0},
+		"too young":                          {expiry(10 * hour), nil, time.Hour, 0},
+		"too old":                            {expiry(10 * hour), nil, 11 * time.Hour, 5},
+		"held":                               {expiry(10 * hour), func(g *grouped) { g.storeOffset(g.group("s", "r", 0), 5, 1) }, 11 * time.Hour, 2},
+		"held by a group":                    {expiry(10 * hour), func(g *grouped) { createGroup(g); g.unfenced(g.group("s", "r", 0), 0, 3) }, 11 * time.Hour, 4},
+		"held by a group without an offset":  {expiry(10 * hour), createGroup, 11 * time.Hour, 0},
+		"left by a group without an offset":  {expiry(10 * hour), createGroup, 8 * 24 * time.Hour, 5},
+		"held by Kafka clients at the start": {expiry(10 * hour), func(g *grouped) { g.commitAsKafka("k", 0) }, 11 * time.Hour, 0},
+		"held by Kafka clients":              {expiry(10 * hour), func(g *grouped) { g.commitAsKafka("k", 3) }, 11 * time.Hour, 2},
+		"left by Kafka clients":              {expiry(10 * hour), func(g *grouped) { g.commitAsKafka("k", 3) }, 8 * 24 * time.Hour, 5},
 		"read on by Kafka clients": {expiry(10 * hour), func(g *grouped) {
+			createGroup(g)
 			g.unfenced(g.group("s", "r", 0), 0, 0)
 			g.commitAsKafka("g", 2)
 		}, 11 * time.Hour, 2},
@@ -52,7 +59,6 @@ func TestRetention(t *testing.T) {
 				t.Fatal(err)
 			}
 			g.must(0, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: galgo.NamedID("s"), Partitions: 1, Name: "r", Options: options}.Append(nil))
-			g.must(0, schema.OperationCreateConsumerGroup, schema.CreateGroupRequest{Stream: galgo.NamedID("s"), Topic: galgo.NamedID("r"), Name: "g"}.Append(nil))
 			group := g.group("s", "r", 0)
 			for range 5 { // two sealed segments of two messages, and an open one
 				if r, ok := g.send(group, galgo.ClientID{}, 0, big("m", 600<<10)); !ok || r.Code != galgo.CodeOK {

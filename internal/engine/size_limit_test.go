@@ -26,9 +26,11 @@ func (g *grouped) topicR(partitions uint32, options ...galgo.Header) uint64 {
 }
 
 // kafkaTopicR makes the topic s/r with one partition, as Kafka's protocol does.
-func (g *grouped) kafkaTopicR(configs map[string]string, expiry, size uint64) uint64 {
-	o := schema.DefaultTopicOptions()
-	o.Configs, o.MessageExpiry, o.MaxTopicSize = schema.NewTopicConfigs(configs), expiry, size
+func (g *grouped) kafkaTopicR(configs map[string]string) uint64 {
+	o, err := schema.DefaultTopicOptions().Reconfigured(schema.NewTopicConfigs(configs), "", 1, false, false)
+	if err != nil {
+		g.t.Fatal(err)
+	}
 	g.must(0, schema.OperationCreateConfiguredTopic, metadata.ConfiguredTopic{Stream: galgo.NamedID("s"), Partitions: 1, Name: "r", Options: o}.Append(nil))
 	return g.group("s", "r", 0)
 }
@@ -67,7 +69,7 @@ func TestMaxTopicSizeIsACeiling(t *testing.T) {
 func TestRetentionBytesIsAFloor(t *testing.T) {
 	const floor, segment, batch = 500_000, 300_000, 40_000
 	g := openGrouped(t, healthy(), 1)
-	group := g.kafkaTopicR(map[string]string{"retention.bytes": "500000", "segment.bytes": "300000"}, galgo.Never, galgo.SegmentSizeDefault)
+	group := g.kafkaTopicR(map[string]string{"retention.bytes": "500000", "segment.bytes": "300000"})
 	g.burst(group, 1, batch)
 	g.storeOffset(group, 1, 0)
 	g.burst(group, 12, batch)
@@ -80,7 +82,7 @@ func TestRetentionBytesIsAFloor(t *testing.T) {
 func TestReadersHoldAKafkaRetentionOnlyOnRequest(t *testing.T) {
 	for keepUnread, first := range map[string]uint64{"": 3, "false": 3, "true": 0} {
 		g := openGrouped(t, healthy(), 1)
-		group := g.kafkaTopicR(map[string]string{"retention.ms": "2000", "keep.unread": keepUnread}, 2_000_000, galgo.Never)
+		group := g.kafkaTopicR(map[string]string{"retention.ms": "2000", "keep.unread": keepUnread})
 		g.burst(group, 3, 100)
 		g.commitAsKafka("peek", 1)
 		for range 2 {

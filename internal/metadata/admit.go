@@ -166,6 +166,9 @@ func (v *View) admitCreateTopic(req schema.CreateTopicRequest) ([]byte, error) {
 	if err != nil {
 		return nil, withCode(err)
 	}
+	if v.s.level.Has(schema.OneRetention) {
+		options = options.AsCreatedByIggy(req.Partitions)
+	}
 	return newTopic{Stream: req.Stream, Partitions: req.Partitions, Name: req.Name, Options: options}.encode(), nil
 }
 
@@ -176,7 +179,7 @@ func (v *View) admitUpdateTopic(req schema.UpdateTopicRequest) ([]byte, error) {
 		return nil, withCode(err)
 	}
 	if t, code := v.s.catalog.topic(req.Stream, req.Topic); code == galgo.CodeOK {
-		if _, err := t.Options.UpdateAtLevel(req.Options, v.s.level); err != nil {
+		if _, err := t.Options.UpdateAtLevel(req.Options, v.s.level, t.Partitions); err != nil {
 			return nil, withCode(err)
 		}
 	}

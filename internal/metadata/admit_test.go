@@ -133,7 +133,7 @@ func TestSizeIsCheckedAgainWhenApplied(t *testing.T) {
 	if want := schema.AppendResultError(nil, galgo.CodeInvalidTopicSize); !bytes.Equal(out.Body, want) {
 		t.Errorf("answer %x, want %x", out.Body, want)
 	}
-	if got := r.topic(id(0), id(0)).Options.MaxTopicSize; got != galgo.Never {
+	if got := r.topic(id(0), id(0)).Options.Limits(1, true).TopicBytes; got != galgo.Never {
 		t.Errorf("the refused size is in force: %d", got)
 	}
 }
@@ -147,12 +147,12 @@ func TestTopicOptionsLive(t *testing.T) {
 		option(galgo.OptionMessageExpiry, galgo.StringValue("1 s")),
 		option(galgo.OptionMaxTopicSize, galgo.Uint64Value(0)),
 		option(galgo.OptionEnforceFsync, galgo.BoolValue(false)))
-	o := r.topic(id(0), id(0)).Options
-	if o.MessageExpiry != 1_000_000 || !o.Explicit(galgo.OptionMessageExpiry) {
-		t.Errorf("expiry %d, explicit %t", o.MessageExpiry, o.Explicit(galgo.OptionMessageExpiry))
+	o := r.topic(id(0), id(0)).Options.Expanded(1)
+	if o.Limits(1, true).Age != 1_000_000 || !o.Explicit(galgo.OptionMessageExpiry) {
+		t.Errorf("expiry %d, explicit %t", o.Limits(1, true).Age, o.Explicit(galgo.OptionMessageExpiry))
 	}
-	if o.MaxTopicSize != galgo.Never || o.Explicit(galgo.OptionMaxTopicSize) {
-		t.Errorf("size %d, explicit %t: 0 counts as not sent", o.MaxTopicSize, o.Explicit(galgo.OptionMaxTopicSize))
+	if o.Info(schema.TopicInfo{PartitionsCount: 2}).MaxTopicSize != galgo.Never || o.Explicit(galgo.OptionMaxTopicSize) {
+		t.Errorf("size %d, explicit %t: 0 counts as not sent", o.Info(schema.TopicInfo{PartitionsCount: 2}).MaxTopicSize, o.Explicit(galgo.OptionMaxTopicSize))
 	}
 	if o.Durability() != schema.DurabilityMemory {
 		t.Errorf("durability %v, want what was asked for", o.Durability())

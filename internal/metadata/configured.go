@@ -102,7 +102,7 @@ func (m *Machine) renameAndAlterTopic(c call, a TopicAlteration) result {
 	stream, topic := galgo.NumericID(a.Stream), galgo.NumericID(a.Topic)
 	old, _ := m.s.catalog.topic(stream, topic)
 	registry := m.s.registry.Clone()
-	res := m.changeTopic(c, stream, topic, &a.Name, func(o schema.TopicOptions) (schema.TopicOptions, error) { return o, nil })
+	res := m.changeTopic(c, stream, topic, &a.Name, func(t *Topic) (schema.TopicOptions, error) { return t.Options, nil })
 	if res.code != galgo.CodeOK {
 		return res
 	}
@@ -154,7 +154,7 @@ func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 		old, _ = m.s.catalog.topic(stream, topic)
 	}
 	t := *old
-	t.Options = a.To.DeclaringHash(&a.From, m.s.level)
+	t.Options = m.s.settled(a.To.DeclaringHash(&a.From, m.s.level), t.Partitions)
 	m.s.catalog.putTopic(&t)
 	res.changes = append(res.changes, Change{Kind: TopicUpdated, Stream: t.Stream, Topic: t.ID})
 	return res

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -177,26 +176,6 @@ func (k *Subscription) forget(partition uint32) {
 // copied returns a copy whose offsets may be modified.
 func (k *Subscription) copied() *Subscription {
 	return &Subscription{k.Origin, k.Used, k.Members, slices.Clone(k.Offsets), k.Owner, k.Copied}
-}
-
-// FirstUnread returns the lowest committed offset above 0 in a partition, for retention, or 0 if
-// there is none. It ignores abandoned groups: applications leave offsets behind because Kafka
-// expires them after a week. now is in µs.
-func (v *View) FirstUnread(partition, now uint64) (least uint64) {
-	p, ok := v.s.catalog.PartitionOf(partition)
-	if !ok || cow.Count(&v.s.coordinated.records) == 0 {
-		return 0
-	}
-	t, _ := v.TopicOf(p)
-	for g := range v.ConsumerGroups(t) {
-		if !g.KeepsOffsets() {
-			continue
-		}
-		if o, _ := g.Subscription.Offset(p.ID); o.Next > 0 && (least == 0 || uint64(o.Next) < least) && v.HoldsMessages(g, now) {
-			least = uint64(o.Next)
-		}
-	}
-	return least
 }
 
 // rewindSubscriptions resets committed offsets to 0 after a purge, which restarts the topic at

@@ -216,7 +216,7 @@ func (e *subscriptionEdit) groupIn(p *Partition) *ConsumerGroup {
 	t, _ := cow.Get(e.s.catalog.topics, keyOfTopic(p.Stream, p.Topic))
 	g, ok := e.s.groups.ConsumerGroup(t, galgo.NamedID(e.name))
 	if !ok && (e.s.level.Has(schema.GroupQuotas) || t.ConsumerGroups < ConsumerGroupsAtOnceMax) && t.NextConsumerGroup < ConsumerGroupsMax {
-		g = e.s.addConsumerGroup(t, e.name, schema.Actor{})
+		g = e.s.addConsumerGroup(t, &ConsumerGroup{Name: e.name})
 		e.of(g).Origin = OriginCoordinator
 	}
 	return g

@@ -86,6 +86,9 @@ type ConsumerGroup struct {
 	Subscription *Subscription
 	// Creator is zero if a coordinator or a restore has made the group, or it is from below Level7; see controlsGroup.
 	Creator schema.Actor
+	// CreatedAt is in µs, and zero if a coordinator has made the group, or it is from below Level7. Where the
+	// group has no offset, it has been idle since then.
+	CreatedAt uint64
 
 	// owners and ownerEpochs are indexed by partition. The method index fills them when the group
 	// is stored; they are empty if the group has no members.

@@ -38,27 +38,33 @@ func (a authorizer) MayCommitFromOutside(who schema.Actor, g *ConsumerGroup) boo
 	return a.MaySeekGroup(who, g) || g.madeByCoordinator() && !a.hasOwner(g) && !a.s.principals.IsReserved(policy.ACLOnGroup, g.Name)
 }
 
-// creatorOf returns ConsumerGroup.Creator for a new group. Root needs no record, and a name that ACLs give away is not the creator's.
-func (s *state) creatorOf(name string, by schema.Actor) schema.Actor {
-	if !s.level.Has(schema.GroupCreators) || by.User == RootUser || s.principals.IsReserved(policy.ACLOnGroup, name) {
-		return schema.Actor{}
+// createdGroup returns a group that a client creates. Root needs no record, and a name that ACLs give away is not the creator's.
+func (s *state) createdGroup(name string, by schema.Actor) *ConsumerGroup {
+	g := &ConsumerGroup{Name: name}
+	if !s.level.Has(schema.GroupCreators) {
+		return g
 	}
-	return by
+	g.CreatedAt = max(s.timestamp, 1)
+	if by.User != RootUser && !s.principals.IsReserved(policy.ACLOnGroup, name) {
+		g.Creator = by
+	}
+	return g
 }
 
-const groupCreatorSize = groupKeySize + 12
+const groupCreatorSize = groupKeySize + 12 + 8
 
 // appendGroupCreators appends
 //
 //	size  field
 //	   4  groups     count; each, ascending:
 //	  12    key      of the topic as u64, and the id of the group as u32, both big endian
-//	  12    creator  id u32, born u64
+//	  12    creator  id u32, born u64; may be zero
+//	   8    time     of the creation, µs
 func (s *state) appendGroupCreators(b []byte) []byte {
 	b = le.AppendUint32(b, uint32(s.groups.withCreator))
 	cow.Each(s.groups.records, func(key groupKey, g *ConsumerGroup) bool {
 		if g.hasCreator() {
-			b = stored.AppendActor(append(b, key...), g.Creator)
+			b = le.AppendUint64(stored.AppendActor(append(b, key...), g.Creator), g.CreatedAt)
 		}
 		return true
 	})
@@ -68,18 +74,18 @@ func (s *state) appendGroupCreators(b []byte) []byte {
 func (s *state) decodeGroupCreators(r *stored.Reader) {
 	var before groupKey
 	for range r.Count(StateMax, groupCreatorSize) {
-		key, creator := groupKey(r.Bytes(groupKeySize)), stored.ReadActor(r)
+		key, creator, at := groupKey(r.Bytes(groupKeySize)), stored.ReadActor(r), r.Uint64()
 		g, exists := cow.Get(s.groups.records, key)
-		if r.Err() != nil || !exists || key <= before || creator == (schema.Actor{}) || !s.level.Has(schema.GroupCreators) {
-			r.Fail(stored.ErrCorrupt, "the creator of the consumer group %x is empty or out of order, lacks its group, or is recorded below level 7", key)
+		if r.Err() != nil || !exists || key <= before || at == 0 || !s.level.Has(schema.GroupCreators) {
+			r.Fail(stored.ErrCorrupt, "the creation of the consumer group %x is empty or out of order, lacks its group, or is recorded below level 7", key)
 			return
 		}
-		g.Creator, before = creator, key // No view has the group yet.
+		g.Creator, g.CreatedAt, before = creator, at, key // No view has the group yet.
 		s.groups.withCreator++
 	}
 }
 
-func (g *ConsumerGroup) hasCreator() bool { return g.Creator != schema.Actor{} }
+func (g *ConsumerGroup) hasCreator() bool { return g.CreatedAt != 0 }
 
 // WhyNotOnGroup explains that a user may not delete a group, or for another operation that it may not seek in it.
 func WhyNotOnGroup(op policy.ACLOperation, group string) string {

@@ -40,7 +40,7 @@ func wantSectionOfCreators(t *testing.T, m *Machine, creator *User) {
 	topic, _ := m.View().Topic(id(0), id(0))
 	g, _ := m.View().ConsumerGroup(topic, name("own"))
 	section := m.s.appendGroupCreators(nil)
-	want := fmt.Sprintf("01000000"+"0000000000000000%08x"+"%02x000000%02x00000000000000", g.ID, creator.ID, creator.Born)
+	want := fmt.Sprintf("01000000"+"0000000000000000%08x"+"%02x000000%02x00000000000000"+"f86a1e18240a0600", g.ID, creator.ID, creator.Born)
 	if fmt.Sprintf("%x", section) != want {
 		t.Errorf("the section is %x, want %s", section, want)
 	}

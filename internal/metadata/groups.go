@@ -31,16 +31,16 @@ func (m *Machine) createConsumerGroup(c call, req groupCreation) result {
 	case old.NextConsumerGroup >= ConsumerGroupsMax:
 		return rejected(galgo.CodeError)
 	}
-	g := s.addConsumerGroup(old, req.Name, s.creatorOf(req.Name, s.users.actorOf(c.user)))
+	g := s.addConsumerGroup(old, s.createdGroup(req.Name, s.users.actorOf(c.user)))
 	if req.hasStarts {
 		s.keepStarts(g, req.starts)
 	}
 	return result{payload: schema.ConsumerGroupDetails{GroupInfo: GroupInfo(old, g)}.Append(nil)}
 }
 
-func (s *state) addConsumerGroup(old *Topic, name string, creator schema.Actor) *ConsumerGroup {
+func (s *state) addConsumerGroup(old *Topic, g *ConsumerGroup) *ConsumerGroup {
 	t := *old
-	g := &ConsumerGroup{Stream: t.Stream, Topic: t.ID, ID: uint32(t.NextConsumerGroup), Name: name, Creator: creator}
+	g.Stream, g.Topic, g.ID = t.Stream, t.ID, uint32(t.NextConsumerGroup)
 	t.NextConsumerGroup++
 	t.ConsumerGroups++
 	s.catalog.putTopic(&t)

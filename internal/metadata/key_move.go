@@ -48,12 +48,12 @@ func (v *View) KeyMoveOf(who schema.Actor, op schema.Operation, body []byte) (m 
 		}
 	case schema.OperationUpdateTopic:
 		if r, err := schema.DecodeUpdateTopicRequest(body); find(r.Stream, r.Topic, err) {
-			return updated(m.Topic.Options.UpdateAtLevel(r.Options, v.s.level))
+			return updated(m.Topic.Options.UpdateAtLevel(r.Options, v.s.level, m.Topic.Partitions))
 		}
 	case schema.OperationUpdateResource:
 		r, err := schema.DecodeUpdateResourceRequest(body)
 		if u, invalid := r.Parse(); invalid == nil && r.Scope == galgo.ScopeTopic && find(r.Stream, r.Topic, err) {
-			return updated(u.Apply(m.Topic.Options, v.s.level))
+			return updated(u.Apply(m.Topic.Options, v.s.level, m.Topic.Partitions))
 		}
 	}
 	return m, false

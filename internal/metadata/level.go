@@ -29,11 +29,14 @@ func (id ClusterID) String() string {
 //	  1     1   level         3 or more
 //	  2    16   cluster_id    random, not zero; only the first raise sets it
 //	 18     4   founders      from level 4: count, 1..32; each as AppendNodeInfo says, with the node ids 0 and up
+//	        1   flags         from level 7: bit 0 DeletesUnread
 type RaiseLevel struct {
 	Level schema.Level
 	ID    ClusterID
 	// Founders are all nodes of the cluster, in the order of their ids.
 	Founders []topology.NodeInfo
+	// DeletesUnread says that no limit has waited for consumers unless its topic has asked for that; see WithoutKeepingUnread.
+	DeletesUnread bool
 }
 
 func (o RaiseLevel) Encode() []byte {
@@ -41,7 +44,11 @@ func (o RaiseLevel) Encode() []byte {
 	if !o.Level.Has(schema.Membership) {
 		return b
 	}
-	return stored.AppendList(b, o.Founders, topology.AppendNodeInfo)
+	b = stored.AppendList(b, o.Founders, topology.AppendNodeInfo)
+	if o.Level.Has(schema.OneRetention) {
+		b = stored.AppendBool(b, o.DeletesUnread)
+	}
+	return b
 }
 
 // DecodeRaiseLevel reads the body of schema.OperationRaiseLevel. It refuses a feature level that
@@ -52,6 +59,9 @@ func DecodeRaiseLevel(body []byte) (RaiseLevel, error) {
 	o := readLevel(r)
 	if o.Level.Has(schema.Membership) {
 		o.Founders = topology.ReadFounders(r)
+	}
+	if o.Level.Has(schema.OneRetention) {
+		o.DeletesUnread = r.Bool()
 	}
 	return o, r.End()
 }
@@ -96,25 +106,28 @@ func (m *Machine) onRaiseLevel(in *Input) Output {
 		out.Changes = []Change{{Kind: NodesChanged}}
 	}
 	if reachesLevel7 {
-		out.Changes = append(out.Changes, s.reachLevel7()...)
+		out.Changes = append(out.Changes, s.reachLevel7(o)...)
 	}
 	return out
 }
 
-// reachLevel7 leaves nothing that depends on the level at which a topic or the cluster was created. It changes neither what
-// retention may delete nor which records a topic accepts. The proposer has made sure that lost access is accepted.
-func (s *state) reachLevel7() []Change {
+// reachLevel7 leaves nothing that depends on the level at which a topic or the cluster was created. It lets retention delete
+// nothing more, and changes no record that a topic accepts. The proposer has made sure that lost access is accepted.
+func (s *state) reachLevel7(o RaiseLevel) []Change {
 	s.storeNodeDefaults()
 	s.removeDanglingPermissions()
 	s.principals.Enforce(true)
 	s.endLostMemberships(policy.Wildcard)
-	return s.storeOldTopicRules()
+	return s.raiseTopics(!o.DeletesUnread)
 }
 
 // CheckRoomForRaise returns a *galgo.Error if the raise to Level7 could take the state beyond StateMax. The op cannot fail,
 // so its proposer must ask.
 func (v *View) CheckRoomForRaise() error {
-	added := len(v.s.oldTopics()) * (4 + schema.KeptRulesMax)
+	added := 0
+	for t := range cow.From(v.s.catalog.topics, 0) {
+		added += v.s.raised(t, true).size() - t.size()
+	}
 	if added > 0 && v.s.size()+added > StateMax {
 		return galgo.Errorf(galgo.CodeInvalidOptionValue, "the upgrade adds up to %d bytes to the settings of topics, which would exceed the limit %s of %d MiB; delete unused topics first",
 			added, LimitStateBytes, StateMax>>20)

@@ -11,7 +11,7 @@ import (
 )
 
 func (r *rig) raiseToLevel5() {
-	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{schema.Level5, ClusterID{9}, testNodes(1)}.Encode()})
+	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{Level: schema.Level5, ID: ClusterID{9}, Founders: testNodes(1)}.Encode()})
 }
 
 func TestAllocatorUndoesNoLaterPin(t *testing.T) {
@@ -65,8 +65,8 @@ func TestSizeLimitBelowTheSegmentSize(t *testing.T) {
 	wantAdmit(t, r.m.View(), galgo.CodeInvalidTopicSize, schema.OperationUpdateTopic, limit(100))
 	r.must(schema.OperationUpdateTopic, limit(100e6))
 	topic, _ := restored(t, r.m).View().Topic(stream, name)
-	if o, err := topic.Options.Update(nil); err != nil || o.MaxTopicSize != 100e6 { // as a change of Kafka's configs does
-		t.Errorf("the limit is %d, %v", o.MaxTopicSize, err)
+	if o, err := topic.Options.Update(nil); err != nil || o.Info(schema.TopicInfo{PartitionsCount: 2}).MaxTopicSize != 100e6 { // as a change of Kafka's configs does
+		t.Errorf("the limit is %d, %v", o.Info(schema.TopicInfo{PartitionsCount: 2}).MaxTopicSize, err)
 	}
 }
 

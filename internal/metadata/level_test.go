@@ -82,7 +82,7 @@ func TestSnapshotOfALaterLevelIsRefused(t *testing.T) {
 
 func FuzzRaiseLevel(f *testing.F) {
 	f.Add(RaiseLevel{Level: schema.Level3, ID: ClusterID{1}}.Encode())
-	f.Add(RaiseLevel{schema.Level4, ClusterID{1}, testNodes(3)}.Encode())
+	f.Add(RaiseLevel{Level: schema.Level4, ID: ClusterID{1}, Founders: testNodes(3)}.Encode())
 	f.Fuzz(func(t *testing.T, body []byte) {
 		if o, err := DecodeRaiseLevel(body); err == nil && !bytes.Equal(o.Encode(), body) {
 			t.Errorf("%x encodes as %x", body, o.Encode())

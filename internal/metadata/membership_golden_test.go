@@ -21,7 +21,7 @@ var (
 	goldenNode    = topology.NodeInfo{Name: "a", Disk: testDisk(7), Zone: "z", Addresses: []topology.Address{{Listener: "l", HostPort: "h"}}}
 	goldenNodeHex = "00" + "0161" + hexOfDisk(7) + "017a" + "01000000" + "016c" + "0168"
 
-	goldenRaise     = RaiseLevel{schema.Level4, ClusterID(testDisk(1)), []topology.NodeInfo{goldenNode}}
+	goldenRaise     = RaiseLevel{Level: schema.Level4, ID: ClusterID(testDisk(1)), Founders: []topology.NodeInfo{goldenNode}}
 	goldenNodeOp    = topology.NodeOp{Step: topology.NodeSetState, Replace: true, From: topology.NodeActive, State: topology.NodeDraining, Staying: 5, NodeInfo: goldenNode}
 	goldenRequest   = topology.ReassignOp{Step: topology.ReassignRequest, Groups: []topology.ReassignEntry{{Group: 1, Incarnation: 2, Epoch: 3, Nodes: []membership.NodeID{4, 127, 0}}}}
 	goldenCancel    = topology.ReassignOp{Step: topology.ReassignCancel, Groups: []topology.ReassignEntry{{Group: 1, Incarnation: 2, Epoch: 3}}}
@@ -48,7 +48,7 @@ func TestGoldenMembershipOps(t *testing.T) {
 
 func TestInvalidMembershipOps(t *testing.T) {
 	raise := func(founders ...topology.NodeInfo) error {
-		_, err := DecodeRaiseLevel(RaiseLevel{schema.Level4, ClusterID{1}, founders}.Encode())
+		_, err := DecodeRaiseLevel(RaiseLevel{Level: schema.Level4, ID: ClusterID{1}, Founders: founders}.Encode())
 		return err
 	}
 	node := func(o topology.NodeOp) error { _, err := topology.DecodeNodeOp(o.Encode()); return err }

@@ -35,7 +35,7 @@ func TestCopiedQueuesFollowAndOpenWithTheirTopic(t *testing.T) {
 	}
 	want(r.copyQueues(nil, copiedQueue(1, "a", "")), "galgo cluster upgrade")
 	r.change(galgo.CodeFeatureUnavailable, mirrors.PutQueues{Version: r.mirror().Version})
-	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{schema.Level6, ClusterID{9}, testNodes(1)}.Encode()})
+	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{Level: schema.Level6, ID: ClusterID{9}, Founders: testNodes(1)}.Encode()})
 	r.createTopic(0, "own", 1)
 	want(r.copyQueues(nil, copiedQueue(1, "a", ""), copiedQueue(2, "a", ""), copiedQueue(2, "b", "")), "[a b] []")
 	r.change(mirrors.CodeOutdated, mirrors.PutQueues{Version: r.mirror().Version - 1})

@@ -132,18 +132,18 @@ func TestMirroredTopicRefusesChanges(t *testing.T) {
 func TestMirroredConfigsFollow(t *testing.T) {
 	r := newMirrorRig(t)
 	r.must(schema.OperationAlterConfigs, ConfigChange{ConfigSet: ConfigSet{Scope: ConfigsOfNode, Values: "retention.ms=5\n"}}.Append(nil))
-	if o := r.local().Options; o.MessageExpiry != galgo.Never || o.KeyHash != galgo.KeyHashKafka {
+	if o := r.local().Options; o.Limits(1, true).Age != galgo.Never || o.KeyHash != galgo.KeyHashKafka {
 		t.Errorf("without configs: %+v", o)
 	}
 	replicas := schema.AppendOption(nil, galgo.OptionReplicas, galgo.StringValue("1"))
 	r.must(schema.OperationUpdateTopic, schema.UpdateTopicRequest{Stream: id(0), Topic: id(0), Name: "t", Options: replicas}.Append(nil))
 	o := r.follow("retention.ms=7\nretention.bytes=2000000000\nkey_hash=iggy\nmin.insync.replicas=3\n", 0, 0, 0)
-	if o.MessageExpiry != 7000 || o.MaxTopicSize != 6e9 || o.KeyHash != galgo.KeyHashIggy || o.Replicas != 1 || o.Configs.Get("min.insync.replicas") != "" {
+	if o.Limits(1, true).Age != 7000 || o.Info(schema.TopicInfo{PartitionsCount: 2}).MaxTopicSize != 6e9 || o.KeyHash != galgo.KeyHashIggy || o.Replicas != 1 || o.Configs.Get("min.insync.replicas") != "" {
 		t.Errorf("with limits: %+v", o)
 	}
 	o = r.follow("cleanup.policy=compact\nretention.ms=7\ndelete.retention.ms=-1\nmessage.timestamp.type=LogAppendTime\n")
 	copiedAt := r.now()
-	if rules, _ := o.Configs.CompactionRules(); o.MessageExpiry != galgo.Never || rules.TombstoneRetention != galgo.Never || o.Configs.TimestampTypes().IsAppendTime(copiedAt) {
+	if rules, _ := o.Configs.CompactionRules(); o.Limits(1, true).Age != galgo.Never || rules.TombstoneRetention != galgo.Never || o.Configs.TimestampTypes().IsAppendTime(copiedAt) {
 		t.Errorf("compacted: %+v", o)
 	}
 	r.promote()
@@ -238,7 +238,7 @@ func TestBackupHasNoMirror(t *testing.T) {
 	r.copyCommits(mirrors.Commit{Name: "g", Group: 1, Offset: 600})
 	state := r.m.View().EncodeBackup()
 	m, err := Decode(state, r.m.View().EncodeClients())
-	if err != nil || bytes.Contains(state, []byte("xyzzy")) || m.View().IsMirroredGroup(1) || m.View().FirstUnread(1, r.now()) != 600 {
+	if err != nil || bytes.Contains(state, []byte("xyzzy")) || m.View().IsMirroredGroup(1) || firstCommitted(m.View(), r.now()) != 600 {
 		t.Fatalf("want an ordinary topic with its commit, and no credentials: %v", err)
 	}
 }

@@ -38,7 +38,7 @@ func on(nodes ...membership.NodeID) ChooseNodes {
 }
 
 func (r *rig) found(founders int) Output {
-	return r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{schema.Level4, ClusterID{9}, testNodes(founders)}.Encode()})
+	return r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{Level: schema.Level4, ID: ClusterID{9}, Founders: testNodes(founders)}.Encode()})
 }
 
 // clusterRig has three founders, the nodes 3 and 4 with the member ids 1 and 2, and the topic s/old, whose groups 1 and 2

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"math"
+	"slices"
 
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
@@ -37,23 +38,35 @@ func (t *Topic) storeOldRules() {
 	t.Options.Configs, t.hasOldRules = t.Options.Configs.WithKeptRules(), false
 }
 
-// oldTopics returns the topics that the raise to Level7 changes.
-func (s *state) oldTopics() (old []*Topic) {
-	for t := range cow.From(s.catalog.topics, 0) {
-		if t.hasOldRules {
-			old = append(old, t)
-		}
+// settled returns options as the level stores them. Those of an op that was planned before the raise keep their meaning.
+func (s *state) settled(o schema.TopicOptions, partitions uint32) schema.TopicOptions {
+	if !s.level.Has(schema.OneRetention) {
+		return o
 	}
-	return old
+	return o.Settled(partitions, true)
 }
 
-// storeOldTopicRules also changes the topics that are protected or being restored, since it deletes nothing.
-func (s *state) storeOldTopicRules() (changes []Change) {
-	for _, old := range s.oldTopics() {
-		t := *old
+// raised returns a topic as the raise to Level7 stores it.
+func (s *state) raised(old *Topic, optionsKeep bool) *Topic {
+	t := *old
+	if t.hasOldRules {
 		t.storeOldRules()
-		s.catalog.putTopic(&t)
-		changes = append(changes, Change{Kind: TopicUpdated, Stream: t.Stream, Topic: t.ID})
+	}
+	if s.restore.has(old) { // openRestored settles it.
+		return &t
+	}
+	for range s.queues.OfTopic(t.Stream, t.ID) { // A limit under Iggy's name has never ended their dead letters.
+		optionsKeep = true
+	}
+	t.Options = t.Options.Upgraded(t.Partitions, optionsKeep)
+	return &t
+}
+
+// raiseTopics also changes the topics that are protected or being restored, since it deletes nothing.
+func (s *state) raiseTopics(optionsKeep bool) (changes []Change) {
+	for _, old := range slices.Collect(cow.From(s.catalog.topics, 0)) {
+		s.catalog.putTopic(s.raised(old, optionsKeep))
+		changes = append(changes, Change{Kind: TopicUpdated, Stream: old.Stream, Topic: old.ID})
 	}
 	return changes
 }

@@ -19,7 +19,7 @@ import (
 func (r *rig) raiseTo(level schema.Level) *rig {
 	r.t.Helper()
 	r.choose = on(0)
-	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{level, ClusterID{9}, testNodes(1)}.Encode()})
+	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{Level: level, ID: ClusterID{9}, Founders: testNodes(1)}.Encode()})
 	r.m = restored(r.t, r.m)
 	return r
 }
@@ -49,12 +49,12 @@ func (r *rig) createRandomTopic(rng *rand.Rand, topic string) {
 	if rng.IntN(4) == 0 {
 		o.Configs = filled(o.Configs)
 	}
-	o, err := o.Reconfigured("", 2, false, false)
+	o, err := o.Reconfigured(o.Configs, "", 2, false, false)
 	if err != nil {
 		r.t.Fatal(err)
 	}
 	if rng.IntN(3) == 0 {
-		o.MessageExpiry = 5e6 // A limit of galgo's own keeps unread messages.
+		o, _ = o.Update(schema.AppendOption(nil, galgo.OptionMessageExpiry, galgo.Uint64Value(5e6))) // A limit of galgo's own keeps unread messages.
 	}
 	r.must(schema.OperationCreateConfiguredTopic, ConfiguredTopic{Stream: id(0), Partitions: 2, Name: topic, Options: o}.Append(nil))
 }
@@ -74,11 +74,17 @@ func rulesOf(v *View, t *Topic) string {
 		g := &ConsumerGroup{Stream: t.Stream, Topic: t.ID, Subscription: &Subscription{Origin: origin}}
 		holds = append(holds, v.HoldsMessages(g, OffsetsRetention-1), v.HoldsMessages(g, OffsetsRetention))
 	}
-	ageByOption, sizeByOption := o.LimitsByOption(t.Partitions)
+	limits, own := o.Limits(t.Partitions, true), schema.OwnConfigs(maps.Collect(o.Configs.All))
+	limits.KeepUnread = limits.KeepUnread && limits.Any()
+	for _, name := range []string{schema.ConfigRetentionMs, schema.ConfigKeepUnread} { // The limits have them.
+		delete(configs, name)
+		delete(own, name)
+	}
 	delete(configs, schema.ConfigTimeAhead)
 	delete(configs, schema.ConfigIdleGroupsHold)
-	return fmt.Sprint(o.MessageExpiry, o.MaxTopicSize, o.SegmentSize, ageByOption, sizeByOption, ahead, holds, t.IdleGroupsHold(), o.Configs.FollowsDefaults(),
-		o.Configs.Protected(), v.IsRetentionPaused(t), configs, schema.OwnConfigs(maps.Collect(o.Configs.All)))
+	shown := TopicInfo(t)
+	return fmt.Sprint(limits, shown.MessageExpiry, shown.MaxTopicSize, shown.Options, o.SegmentSize, ahead, holds, t.IdleGroupsHold(), o.Configs.FollowsDefaults(),
+		o.Configs.Protected(), v.IsRetentionPaused(t), configs, own)
 }
 
 func allRules(v *View) map[string]string {
@@ -144,7 +150,7 @@ func TestALaterDefaultDeletesNothingInAnOldTopic(t *testing.T) {
 	r := coordinatedRig(t).raiseTo(schema.Level7)
 	from := r.m.View().Configs().Of(ConfigsOfNode, "")
 	r.must(schema.OperationAlterConfigs, ConfigChange{ConfigSet{Scope: ConfigsOfNode, Values: joinConfigs(from, "retention.ms=1\n")}, from}.Append(nil))
-	if expiry := r.topic(id(0), id(0)).Options.MessageExpiry; expiry != galgo.Never {
+	if expiry := r.topic(id(0), id(0)).Options.Limits(1, true).Age; expiry != galgo.Never {
 		t.Errorf("messages expire after %d µs", expiry)
 	}
 }

@@ -253,9 +253,10 @@ func (o *oracle) createTopic(req schema.CreateTopicRequest, user uint32, now uin
 	t := &oTopic{id: lowestUnused(s.topics, func(t *oTopic) uint32 { return t.id }), name: req.Name, created: now, options: options}
 	s.topics = append(s.topics, t)
 	o.grow(t, req.Partitions, now)
+	limits := options.Limits(req.Partitions, true)
 	d := schema.TopicDetails{TopicInfo: schema.TopicInfo{
-		ID: t.id, Name: t.name, CreatedAt: now, MessageExpiry: options.MessageExpiry, Compression: options.Compression,
-		MaxTopicSize: options.MaxTopicSize, Options: options.AppendExplicit(nil), DerivedOptions: options.AppendDerived(nil),
+		ID: t.id, Name: t.name, CreatedAt: now, MessageExpiry: limits.Age, Compression: options.Compression,
+		MaxTopicSize: limits.TopicBytes, Options: options.AppendExplicit(nil), DerivedOptions: options.AppendDerived(nil),
 	}}
 	for i := range t.partitions {
 		d.Partitions = append(d.Partitions, schema.PartitionInfo{ID: uint32(i), CreatedAt: now})

@@ -33,12 +33,11 @@ func (v *View) DeadLetterAge(q *queues.Queue) (ms uint64) {
 	if t == nil { // The queue is of an earlier view.
 		return 0
 	}
-	expiry := t.Options.MessageExpiry
-	configured, _ := t.Options.ConfiguredRetention(t.Partitions)
-	if expiry > uint64(queues.AgeMax.Microseconds()) || t.Options.Configs.KeepsUnread(expiry != configured) {
+	l := t.Options.Limits(t.Partitions, true)
+	if l.Age > uint64(queues.AgeMax.Microseconds()) || l.KeepUnread {
 		return 0
 	}
-	return (expiry + 999) / 1000
+	return (l.Age + 999) / 1000
 }
 
 // checkQueues holds a change of group configs to the rules for an update of each queue that it affects.

@@ -166,7 +166,7 @@ func TestControlsOfAQueue(t *testing.T) {
 	}
 	yes, no := new(true), new(false)
 	alter(galgo.CodeFeatureUnavailable, queues.Create, queues.Controls{Ordered: yes})
-	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{schema.Level6, ClusterID{9}, testNodes(1)}.Encode()})
+	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{Level: schema.Level6, ID: ClusterID{9}, Founders: testNodes(1)}.Encode()})
 	alter(galgo.CodeInvalidOptionValue, queues.Create, queues.Controls{DeadLetterStopsKey: yes})
 	alter(galgo.CodeOK, queues.Create, queues.Controls{Ordered: yes, Paused: no})
 	alter(galgo.CodeInvalidOptionValue, queues.Update, queues.Controls{Ordered: no})
@@ -193,7 +193,7 @@ func TestATopicRemembersItsLastDeletedQueues(t *testing.T) {
 	}
 	createAndDelete("early")
 	wantRefused(0, queues.Definition{Name: "early"}, false)
-	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{schema.Level6, ClusterID{9}, testNodes(1)}.Encode()})
+	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{Level: schema.Level6, ID: ClusterID{9}, Founders: testNodes(1)}.Encode()})
 	createAndDelete("oldest")
 	wantRefused(0, queues.Definition{Name: "oldest"}, true)
 	wantRefused(0, queues.Definition{Name: "oldest", ShareGroup: true}, false)

@@ -16,12 +16,7 @@ func StreamInfo(s *Stream) schema.StreamInfo {
 // TopicInfo returns a topic's entry in a list. The response to CreateTopic starts with it and is
 // cached in the replicated client table, so its bytes must not change.
 func TopicInfo(t *Topic) schema.TopicInfo {
-	return schema.TopicInfo{
-		ID: t.ID, CreatedAt: t.CreatedAt, PartitionsCount: t.Partitions,
-		MessageExpiry: t.Options.MessageExpiry, Compression: t.Options.Compression,
-		MaxTopicSize: t.Options.MaxTopicSize, Name: t.Name,
-		Options: t.Options.ShownExplicit(), DerivedOptions: t.Options.AppendDerived(nil),
-	}
+	return t.Options.Info(schema.TopicInfo{ID: t.ID, CreatedAt: t.CreatedAt, PartitionsCount: t.Partitions, Name: t.Name})
 }
 
 // GroupDetails returns the response to consumer_group.get. A revoked partition is still listed

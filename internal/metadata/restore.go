@@ -281,7 +281,13 @@ func (s *state) openRestored() {
 	rt := newRestoreTable()
 	rt.last, rt.paused = s.restore.last, s.restore.paused
 	cow.Each(s.restore.topics, func(key topicKey, _ struct{}) bool {
-		if t, _ := cow.Get(s.catalog.topics, key); deletesMessages(&t.Options) {
+		t, _ := cow.Get(s.catalog.topics, key)
+		if s.level.Has(schema.OneRetention) { // An old limit of size has its meaning only with all partitions.
+			settled := *t
+			settled.Options = t.Options.Upgraded(t.Partitions, true)
+			s.catalog.putTopic(&settled)
+		}
+		if deletesMessages(t) {
 			cow.Set(&rt.paused, key, struct{}{})
 		}
 		return true
@@ -290,10 +296,8 @@ func (s *state) openRestored() {
 	s.restore = rt
 }
 
-func deletesMessages(o *schema.TopicOptions) bool {
-	_, compacted := o.Configs.CompactionRules()
-	limits := func(limit uint64) bool { return limit != 0 && limit != galgo.Never }
-	return compacted || limits(o.MessageExpiry) || limits(o.MaxTopicSize)
+func deletesMessages(t *Topic) bool {
+	return t.Options.Configs.Compacted() || t.Options.Limits(t.Partitions, false).Any()
 }
 
 // resumeRetention resumes it for one topic, for the topics of a stream if topic is empty, or for all if both are.

@@ -330,10 +330,11 @@ func (s *state) addRestoredGroup(t *Topic, e *RestoredGroup) error {
 		return galgo.Errorf(galgo.CodeInvalidCommand, "consumer group %q with the id %d does not fit into topic %q", e.Name, e.ID, t.Name)
 	}
 	if !exists {
-		g = &ConsumerGroup{Stream: t.Stream, Topic: t.ID, ID: e.ID, Name: e.Name}
+		g = &ConsumerGroup{Name: e.Name}
 		if e.Origin != OriginCoordinator {
-			g.Creator = s.creatorOf(e.Name, s.actorNamed(e.Owner))
+			g = s.createdGroup(e.Name, s.actorNamed(e.Owner))
 		}
+		g.Stream, g.Topic, g.ID = t.Stream, t.ID, e.ID
 		t.ConsumerGroups++
 		s.catalog.putTopic(t)
 		s.groups.add(g)

@@ -15,7 +15,9 @@ func wholeRestore(t testing.TB, number uint64) []RestoreOp {
 	if err != nil {
 		t.Fatal(err)
 	}
-	options.MessageExpiry = 60e6
+	state := options.AppendState(nil)
+	le.PutUint64(state[8:], 60e6) // an expiry that no client has sent
+	options, _, _ = schema.DecodeTopicOptionsState(state)
 	orders := RestoredTopic{Stream: "shop", Name: "orders", ID: 2, OffsetEpoch: 1, NextConsumerGroup: 9, Options: options, Epochs: []uint32{4, 5}}
 	rest := orders
 	rest.First, rest.Epochs = 2, []uint32{6}

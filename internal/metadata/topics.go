@@ -31,7 +31,7 @@ func (m *Machine) createTopic(c call, req newTopic, partitionsMax uint32) result
 	}
 	t := &Topic{
 		Stream: owner.ID, ID: s.catalog.lowestFreeTopic(owner), Name: req.Name,
-		CreatedAt: c.timestamp, CreatedOp: s.createdOp(), Options: req.Options, hasOldRules: s.level < schema.Level5,
+		CreatedAt: c.timestamp, CreatedOp: s.createdOp(), Options: s.settled(req.Options, req.Partitions), hasOldRules: s.level < schema.Level5,
 	}
 	stream := *owner
 	stream.Topics++
@@ -44,13 +44,13 @@ func (m *Machine) createTopic(c call, req newTopic, partitionsMax uint32) result
 }
 
 func (m *Machine) updateTopic(c call, req schema.UpdateTopicRequest) result {
-	return m.changeTopic(c, req.Stream, req.Topic, &req.Name, func(o schema.TopicOptions) (schema.TopicOptions, error) {
-		return o.UpdateAtLevel(req.Options, m.s.level)
+	return m.changeTopic(c, req.Stream, req.Topic, &req.Name, func(t *Topic) (schema.TopicOptions, error) {
+		return t.Options.UpdateAtLevel(req.Options, m.s.level, t.Partitions)
 	})
 }
 
 // changeTopic updates the options of a topic, and renames it unless name is nil.
-func (m *Machine) changeTopic(c call, stream, topic galgo.Identifier, name *string, update func(schema.TopicOptions) (schema.TopicOptions, error)) result {
+func (m *Machine) changeTopic(c call, stream, topic galgo.Identifier, name *string, update func(*Topic) (schema.TopicOptions, error)) result {
 	s := &m.s
 	old, code := s.catalog.topic(stream, topic)
 	if code != galgo.CodeOK {
@@ -74,7 +74,7 @@ func (m *Machine) changeTopic(c call, stream, topic galgo.Identifier, name *stri
 		return rejected(galgo.CodeInvalidTopicName)
 	}
 	var err error
-	if t.Options, err = update(old.Options); err != nil {
+	if t.Options, err = update(old); err != nil {
 		return rejected(codeOf(err))
 	}
 	if s.isMirrored(old) && (t.Name != old.Name || mirrors.Overwrites(&old.Options, &t.Options)) {

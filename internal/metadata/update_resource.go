@@ -23,7 +23,7 @@ func (m *Machine) updateResource(c call, req schema.UpdateResourceRequest) resul
 	case err != nil:
 		return rejected(codeOf(err))
 	case req.Scope == galgo.ScopeTopic:
-		return m.changeTopic(c, req.Stream, req.Topic, u.Name, func(o schema.TopicOptions) (schema.TopicOptions, error) { return u.Apply(o, m.s.level) })
+		return m.changeTopic(c, req.Stream, req.Topic, u.Name, func(t *Topic) (schema.TopicOptions, error) { return u.Apply(t.Options, m.s.level, t.Partitions) })
 	case req.Scope == galgo.ScopeStream:
 		// An update changes something, and a stream has nothing to change but its name.
 		return m.updateStream(c, schema.UpdateStreamRequest{Stream: req.Stream, Name: *u.Name})

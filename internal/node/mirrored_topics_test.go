@@ -85,7 +85,7 @@ func TestMirroredTopicInEachProtocol(t *testing.T) {
 	must(put, err)
 	says(omitted, "[x=y: Unknown topic config name: x]")
 	o := put.(mirrors.PutTopic).To
-	says([]any{o.MessageExpiry, o.KeyHash, o.Configs.Get(schema.ConfigKeepUnread)}, "[5000000 iggy true]")
+	says([]any{o.Limits(1, true).Age, o.KeyHash, o.Configs.Get(schema.ConfigKeepUnread)}, "[5000000 iggy true]")
 	must(nil, backup.Propose(ctx, clock.System{}, e, schema.OperationMirror, mirrors.Op{Mirror: m.ID, Change: put}.Append(nil)))
 
 	const advice = "galgo mirror promote old"

@@ -53,11 +53,11 @@ func (h holds) releasedOnceSealed() (below uint64, awaitsSends bool) {
 	if !ok || max(h.log.store.Low(), below) != s.Base || s.Last >= min(h.from(byLimit), h.truncatable()) {
 		return min(below, h.truncatable()), false
 	}
-	isRead := h.from(byHeldLimit) > s.Last
+	mayGo := !r.KeepUnread || h.from(byHeldLimit) > s.Last
 	switch {
-	case s.expired(*r) && (isRead || !r.HoldExpiry):
+	case s.expired(*r) && mayGo:
 		return s.Last + 1, false
-	case r.Bytes > 0 && r.RollBytes > 0 && s.Size > r.Bytes+2*r.RollBytes && (isRead || !r.HoldBytes):
+	case r.Bytes > 0 && r.RollBytes > 0 && s.Size > r.Bytes+2*r.RollBytes && mayGo:
 		return s.Last + 1, true
 	}
 	return below, false

@@ -161,7 +161,7 @@ func TestIdleGroupStopsHoldingMessages(t *testing.T) {
 		idle           uint64
 		level5, isHeld bool
 	}{{offsetExpiry, false, true}, {offsetExpiry - 1, true, true}, {offsetExpiry, true, false}} {
-		rule := Retention{Now: r.time + c.idle, Bytes: 1, HoldBytes: true, GroupsExpire: c.level5}
+		rule := Retention{Now: r.time + c.idle, Bytes: 1, KeepUnread: true, GroupsExpire: c.level5}
 		below, forced := r.m.Disposable(rule)
 		if held := r.m.Droppable(below, forced, rule) == 0; held != c.isHeld {
 			t.Errorf("%+v: held is %v", c, held)

@@ -33,7 +33,7 @@ type holder uint8
 
 const (
 	storedOffsets   holder = iota // have not processed them; the partition stores their offsets
-	commits                       // the same for groups whose offsets the metadata stores
+	declaredGroups                // the same for groups whose offsets the metadata stores, or that have none here
 	rewinds                       // the same for offsets that are in the log, but not applied
 	backlogs                      // a queue has yet to hand them out
 	beginningQueues               // a queue is about to start or to seek there
@@ -50,7 +50,7 @@ const (
 
 var binds = [holderCount]removal{
 	storedOffsets:    byHeldLimit | byProposal | byRequest,
-	commits:          byHeldLimit,
+	declaredGroups:   byHeldLimit | byProposal,
 	rewinds:          byProposal,
 	backlogs:         byHeldLimit | byProposal | byRequest | byEviction,
 	beginningQueues:  byHeldLimit | byProposal,
@@ -110,8 +110,8 @@ func (h holds) of(who holder, visit func(hold)) {
 		for _, s := range h.consumers.sorted {
 			visit(h.ofConsumer(s))
 		}
-	case commits:
-		visit(hold{from: h.after(h.rule.Unread - 1)}) // 0 wraps to the maximum.
+	case declaredGroups:
+		h.ofGroups(visit)
 	case rewinds:
 		for _, offset := range h.frontier.stores {
 			visit(hold{from: h.after(offset)})
@@ -157,6 +157,23 @@ func (h holds) ofConsumer(s storedOffset) hold {
 		x.idle = h.log.isNeglected(x.from, s.stored, h.rule.Now)
 	}
 	return x
+}
+
+// ofGroups visits the groups for which the partition stores no offset. One that has none anywhere needs all messages.
+func (h holds) ofGroups(visit func(hold)) {
+	if h.rule.Groups == nil {
+		return
+	}
+	for g := range h.rule.Groups.All {
+		x := hold{from: h.Transactions.aborted.Skip(g.Next), idle: g.Idle, kind: galgo.ConsumerGroup, key: g.ID, offset: g.Next - 1} // 0 wraps to NoOffset.
+		if !g.Coordinated {
+			if _, stored := h.consumers.get(galgo.ConsumerGroup, g.ID); stored {
+				continue
+			}
+			x.idle = h.rule.GroupsExpire && h.log.isNeglected(x.from, max(g.CreatedAt, 1), h.rule.Now)
+		}
+		visit(x)
+	}
 }
 
 // after returns the first offset that a consumer needs, given the last that it has processed.

@@ -30,7 +30,7 @@ func deadAt(offset uint64) queue.Run {
 func TestQueuesRestrictTruncations(t *testing.T) {
 	backlog := queue.Run{From: 25, To: 50}
 	held := func(now uint64, lapses bool) Retention {
-		return Retention{Now: now, Bytes: 1, HoldBytes: true, Queues: oneQueue{lapses}}
+		return Retention{Now: now, Bytes: 1, KeepUnread: true, Queues: oneQueue{lapses}}
 	}
 	forced := Retention{Bytes: 1, Queues: oneQueue{}}
 	for name, c := range map[string]struct {
@@ -114,9 +114,9 @@ func TestDeletionOfSegmentsEndsAtAQueue(t *testing.T) {
 }
 
 func TestQueueExplainsHeldBytes(t *testing.T) {
-	m, rule := withQueue(fiveSegments(), 50, queue.Run{From: 19, To: 50}), Retention{Bytes: 1, HoldBytes: true}
+	m, rule := withQueue(fiveSegments(), 50, queue.Run{From: 19, To: 50}), Retention{Bytes: 1, KeepUnread: true}
 	m.MeasureHeld(rule)
-	if got := m.Consumers(rule, nil); !slices.Equal(got, []Consumer{{Kind: galgo.ConsumerGroup, Held: 300}}) || m.Stats().Snapshot().Held != 300 {
+	if got := m.Consumers(rule); !slices.Equal(got, []Consumer{{Kind: galgo.ConsumerGroup, Held: 300}}) || m.Stats().Snapshot().Held != 300 {
 		t.Errorf("%+v of %d bytes, want a group with all 300", got, m.Stats().Snapshot().Held)
 	}
 }

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"math"
 	"slices"
 	"sort"
 
@@ -34,15 +35,31 @@ type Retention struct {
 	RollBytes uint64 // seal the active segment at this size, if it is below the segment size; 0 means never
 	RollAge   uint64 // seal the active segment at this age, in µs; 0 means never
 
-	// HoldExpiry and HoldBytes let consumers hold back the respective limit: a segment stays until
-	// every consumer with a stored offset has processed it.
-	HoldExpiry, HoldBytes bool
-	Unread                uint64         // lowest offset needed by a consumer whose offset is stored elsewhere; 0 if none
-	Queues                DeclaredQueues // may be nil if there are none
+	// KeepUnread lets readers hold back both limits: a segment stays until every group, every queue and every consumer with a
+	// stored offset has processed it.
+	KeepUnread bool
+	Groups     DeclaredGroups // may be nil if there are none
+	Queues     DeclaredQueues // may be nil if there are none
 
 	Compaction Compaction
 	// Aborted is the number of aborted ranges at which their messages are removed, whatever the other rules; 0 means never.
 	Aborted int
+}
+
+// DeclaredGroups are the consumer groups of a partition's topic, as the metadata has them now.
+type DeclaredGroups interface {
+	Len() int
+	All(yield func(DeclaredGroup) bool)
+}
+
+// DeclaredGroup is a consumer group, whether or not it has read anything of the partition.
+type DeclaredGroup struct {
+	ID        uint32
+	CreatedAt uint64 // µs; 0 if unknown
+	// Coordinated says that the metadata stores its offsets, so that Next and Idle count.
+	Coordinated bool
+	Next        uint64 // the first offset that it has not processed
+	Idle        bool
 }
 
 // Disposable returns the offset below which the rules drop segments, or 0 if they drop none. The
@@ -73,11 +90,8 @@ func (h holds) due() (all, unheld int) {
 	r, most := h.rule, h.expendable()
 	expired, oversized := min(h.log.expired(*r), most), min(h.log.oversized(*r), most)
 	unheld = h.log.store.Find(h.log.deletedBelow)
-	if !r.HoldExpiry {
-		unheld = max(unheld, expired)
-	}
-	if !r.HoldBytes {
-		unheld = max(unheld, oversized)
+	if !r.KeepUnread {
+		unheld = max(unheld, expired, oversized)
 	}
 	return max(unheld, expired, oversized), unheld
 }
@@ -130,18 +144,21 @@ func (r *Retention) expires(s storedOffset) bool {
 	return s.kind == galgo.ConsumerSingle || s.kind == galgo.ConsumerGroup && r.GroupsExpire
 }
 
-// Consumer is a single consumer or a consumer group with an offset in a partition.
+// NoOffset is the offset of a group that has processed no message of a partition.
+const NoOffset = math.MaxUint64
+
+// Consumer is a single consumer or a consumer group in a partition.
 type Consumer struct {
 	Kind      galgo.ConsumerKind
 	Key       uint32
-	Offset    uint64 // of the last message that the consumer has processed
+	Offset    uint64 // of the last message that the consumer has processed, or NoOffset
 	Abandoned bool   // the consumer no longer holds back retention
 	Held      uint64 // bytes that retention would drop if the consumer had processed them
 }
 
-// Consumers returns the consumers whose offsets the partition stores, followed by the consumers in
-// others. It fills in Held for all of them. A queue whose backlog holds any bytes follows as a group without an offset.
-func (m *Machine) Consumers(r Retention, others []Consumer) []Consumer {
+// Consumers returns the consumers and groups that have an offset in the partition. Other groups and the backlogs of queues
+// are listed if they hold any bytes.
+func (m *Machine) Consumers(r Retention) []Consumer {
 	h := holds{m, &r}
 	overdue := h.overdue()
 	sizeFrom := make([]uint64, len(overdue)+1) // of overdue[i:]
@@ -155,11 +172,14 @@ func (m *Machine) Consumers(r Retention, others []Consumer) []Consumer {
 		}
 		return c
 	}
-	consumers := make([]Consumer, 0, len(m.consumers.sorted)+len(others))
+	consumers := make([]Consumer, 0, len(m.consumers.sorted))
 	h.of(storedOffsets, func(x hold) { consumers = append(consumers, describe(x)) })
-	for _, c := range others {
-		consumers = append(consumers, describe(hold{h.after(c.Offset), c.Abandoned, c.Kind, c.Key, c.Offset}))
-	}
+	h.of(declaredGroups, func(x hold) {
+		c := describe(x)
+		if c.Held > 0 || c.Offset != NoOffset {
+			consumers = append(consumers, c)
+		}
+	})
 	h.of(backlogs, func(x hold) {
 		if c := describe(x); c.Held > 0 {
 			consumers = append(consumers, c)
@@ -179,12 +199,6 @@ func (m *Machine) MeasureHeld(r Retention) {
 	}
 	m.stats.held.Store(held)
 	m.stats.heldForSource.Store(m.heldForSource(r))
-}
-
-// HasOverdue reports whether any segment exceeds a limit that consumers can hold back.
-func (m *Machine) HasOverdue(r Retention) bool {
-	all, unheld := holds{m, &r}.due()
-	return all > unheld
 }
 
 // firstFrom returns the index of the first segment with a message from an offset on.

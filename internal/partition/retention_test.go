@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"slices"
 	"testing"
 
 	"galgo"
@@ -28,23 +29,27 @@ func TestDisposable(t *testing.T) {
 		rule   Retention
 		below  uint64
 	}{
-		"no rule":                          {nil, Retention{Now: 1 << 40}, 0},
-		"none old enough":                  {nil, Retention{Now: 199, Expiry: 100}, 0},
-		"one just old enough":              {nil, Retention{Now: 200, Expiry: 100}, 10},
-		"all but the open one":             {nil, Retention{Now: 1 << 40, Expiry: 1}, 40},
-		"longer than there is time":        {nil, Retention{Now: 50, Expiry: 100}, 0},
-		"as large as may be":               {nil, Retention{Bytes: 500}, 0},
-		"a byte too large":                 {nil, Retention{Bytes: 499}, 10},
-		"far too large":                    {nil, Retention{Bytes: 1}, 40},
-		"the farther of age and size":      {nil, Retention{Now: 300, Expiry: 100, Bytes: 499}, 20},
-		"just enough is left":              {nil, Retention{Bytes: 1, Keep: 300}, 20},
-		"too little would be left":         {nil, Retention{Bytes: 1, Keep: 301}, 10},
-		"only the age is held":             {[]uint64{5}, Retention{Now: 1 << 40, Expiry: 1, HoldExpiry: true, Bytes: 300}, 20},
-		"up to an offset stored elsewhere": {nil, Retention{Bytes: 1, HoldBytes: true, Unread: 20}, 20},
-		"up to a consumer":                 {[]uint64{25, 30}, Retention{Bytes: 1, HoldBytes: true}, 20},
-		"up to the end of a segment":       {[]uint64{29}, Retention{Bytes: 1, HoldBytes: true}, 30},
-		"consumers do not hold":            {[]uint64{0}, Retention{Bytes: 1}, 40},
-		"a consumer that has read nothing": {[]uint64{0, 35}, Retention{Bytes: 1, HoldBytes: true}, 0},
+		"no rule":                              {nil, Retention{Now: 1 << 40}, 0},
+		"none old enough":                      {nil, Retention{Now: 199, Expiry: 100}, 0},
+		"one just old enough":                  {nil, Retention{Now: 200, Expiry: 100}, 10},
+		"all but the open one":                 {nil, Retention{Now: 1 << 40, Expiry: 1}, 40},
+		"longer than there is time":            {nil, Retention{Now: 50, Expiry: 100}, 0},
+		"as large as may be":                   {nil, Retention{Bytes: 500}, 0},
+		"a byte too large":                     {nil, Retention{Bytes: 499}, 10},
+		"far too large":                        {nil, Retention{Bytes: 1}, 40},
+		"the farther of age and size":          {nil, Retention{Now: 300, Expiry: 100, Bytes: 499}, 20},
+		"just enough is left":                  {nil, Retention{Bytes: 1, Keep: 300}, 20},
+		"too little would be left":             {nil, Retention{Bytes: 1, Keep: 301}, 10},
+		"up to an offset stored elsewhere":     {nil, Retention{Bytes: 1, KeepUnread: true, Groups: groupList{{Coordinated: true, Next: 20}}}, 20},
+		"a group that has sought to the start": {nil, Retention{Bytes: 1, KeepUnread: true, Groups: groupList{{Coordinated: true}}}, 0},
+		"an idle group":                        {[]uint64{25}, Retention{Bytes: 1, KeepUnread: true, Groups: groupList{{Coordinated: true, Idle: true}}}, 20},
+		"a group without an offset":            {[]uint64{25}, Retention{Bytes: 1, KeepUnread: true, Groups: groupList{{ID: 7}}}, 0},
+		"a new group behind old messages":      {[]uint64{25}, Retention{Now: 1 << 60, Bytes: 1, KeepUnread: true, GroupsExpire: true, Groups: groupList{{ID: 7, CreatedAt: 1 << 60}}}, 0},
+		"a group that has never begun":         {[]uint64{25}, Retention{Now: 1 << 60, Bytes: 1, KeepUnread: true, GroupsExpire: true, Groups: groupList{{ID: 7, CreatedAt: 5}}}, 20},
+		"up to a consumer":                     {[]uint64{25, 30}, Retention{Bytes: 1, KeepUnread: true}, 20},
+		"up to the end of a segment":           {[]uint64{29}, Retention{Bytes: 1, KeepUnread: true}, 30},
+		"consumers do not hold":                {[]uint64{0}, Retention{Bytes: 1}, 40},
+		"a consumer that has read nothing":     {[]uint64{0, 35}, Retention{Bytes: 1, KeepUnread: true}, 0},
 	} {
 		if got, _ := fiveSegments(tt.stored...).Disposable(tt.rule); got != tt.below {
 			t.Errorf("%s: below %d, want %d", name, got, tt.below)
@@ -125,3 +130,8 @@ func TestBefore(t *testing.T) {
 		}
 	}
 }
+
+type groupList []DeclaredGroup
+
+func (l groupList) Len() int                           { return len(l) }
+func (l groupList) All(yield func(DeclaredGroup) bool) { slices.Values(l)(yield) }

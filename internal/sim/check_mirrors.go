@@ -343,6 +343,6 @@ func (c *mirrorCheck) haveConfigsFollowed() bool {
 		if there.name == tableTopic {
 			return maps.Collect(local.Options.Configs.All)["delete.retention.ms"] != there.configs()["delete.retention.ms"]
 		}
-		return there.name != repartitionTopic && local.Options.MessageExpiry != uint64(there.retention*millisecond)
+		return there.name != repartitionTopic && local.Options.Limits(local.Partitions, false).Age != uint64(there.retention*millisecond)
 	})
 }

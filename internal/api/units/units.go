@@ -1,9 +1,11 @@
-// Package units writes configured sizes and durations exactly, in a form that commands and servers accept.
+// Package units reads the sizes and times that people write in flags, settings and HTTP requests, and writes them exactly
+// in a form that it reads back.
 package units
 
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,4 +49,27 @@ func Duration(µs uint64) string {
 		µs %= length
 	}
 	return cmp.Or(strings.Join(parts, " "), "0 seconds")
+}
+
+type shortUnit struct {
+	size uint64
+	name string
+}
+
+// ShortAge writes a limit in µs with one unit, such as "36h".
+func ShortAge(µs uint64) string {
+	return inOneUnit(µs, []shortUnit{{86400e6, "d"}, {3600e6, "h"}, {60e6, "m"}, {1e6, "s"}, {1, "us"}})
+}
+
+// ShortSize writes a limit in bytes with one binary unit, such as "10 GiB".
+func ShortSize(bytes uint64) string {
+	return inOneUnit(bytes, []shortUnit{{1 << 30, " GiB"}, {1 << 20, " MiB"}, {1, " B"}})
+}
+
+func inOneUnit(n uint64, units []shortUnit) string {
+	if n == galgo.Never {
+		return "unlimited"
+	}
+	u := units[slices.IndexFunc(units, func(u shortUnit) bool { return n%u.size == 0 })]
+	return fmt.Sprint(n/u.size, u.name)
 }

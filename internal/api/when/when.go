@@ -4,10 +4,11 @@ package when
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"galgo/internal/api/units"
 )
 
 // Forms lists the formats that Parse accepts, for help texts and errors.
@@ -29,7 +30,10 @@ func Parse(what, s string, now time.Time) (uint64, error) {
 		return parseEpoch(what, s)
 	}
 	t, ok := parseMoment(s, now)
+	_, noAge := units.ParseDuration(withoutAgo(s))
 	switch {
+	case errors.Is(noAge, units.ErrCapitalM):
+		return 0, fmt.Errorf("%s %q: %w", what, s, noAge)
 	case !ok:
 		return 0, fmt.Errorf("%s %q: want a time: %s", what, s, Forms)
 	case t.Unix() < 0:
@@ -97,52 +101,21 @@ func parseEpoch(what, s string) (uint64, error) {
 }
 
 var (
-	agePart  = regexp.MustCompile(`^([0-9]{1,9}(?:\.[0-9]{1,9})?) *([a-z]+) *`)
-	ageUnits = map[string]time.Duration{
-		"ms": time.Millisecond,
-		"s":  time.Second, "sec": time.Second, "second": time.Second,
-		"m": time.Minute, "min": time.Minute, "minute": time.Minute,
-		"h": time.Hour, "hour": time.Hour,
-		"d": 24 * time.Hour, "day": 24 * time.Hour,
-		"w": 7 * 24 * time.Hour, "week": 7 * 24 * time.Hour,
-	}
 	// ageMax is more than the time since 1970, and far from where a time.Duration overflows.
 	ageMax = 100 * 365 * 24 * time.Hour
 )
 
 // ParseAge reads how long ago something was: 1h, 1h30m, 2 days ago.
 func ParseAge(s string) (age time.Duration, ok bool) {
-	s = strings.TrimSpace(strings.TrimSuffix(strings.ToLower(s), " ago"))
-	for s != "" {
-		part := agePart.FindStringSubmatch(s)
-		if part == nil {
-			return 0, false
-		}
-		unit, known := ageUnits[part[2]]
-		if !known {
-			unit, known = ageUnits[strings.TrimSuffix(part[2], "s")]
-		}
-		n, err := strconv.ParseFloat(part[1], 64)
-		if !known || err != nil || n*float64(unit) > float64(ageMax) {
-			return 0, false
-		}
-		age += time.Duration(n * float64(unit))
-		if age > ageMax {
-			return 0, false
-		}
-		s, ok = s[len(part[0]):], true
-	}
-	return age, ok
+	age, err := units.ParseDuration(withoutAgo(s))
+	return age, err == nil && age <= ageMax
 }
 
-var capitalM = regexp.MustCompile(`[0-9] *M($|[^A-Za-z])`)
-
-// CheckUnits refuses the unit M, which is a minute for ParseAge but a month in a retention.
-func CheckUnits(s string) error {
-	if capitalM.MatchString(s) {
-		return errors.New("the unit M could be minutes or months; write m for minutes, or days such as 30d")
+func withoutAgo(s string) string {
+	if at := len(s) - len(" ago"); at >= 0 && strings.EqualFold(s[at:], " ago") {
+		return s[:at]
 	}
-	return nil
+	return s
 }
 
 // Unset is the formatted form of a time that is not set.

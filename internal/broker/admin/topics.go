@@ -39,7 +39,11 @@ func (c Caller) editTopics(try func(topics.Editor) error) (err error) {
 func (c Caller) declareTopic(r adminapi.TopicDeclaration) error {
 	d := topics.Declaration{Name: r.Topic, Partitions: int(r.Partitions), Factor: int(r.Factor), Options: r.Options}
 	for _, name := range slices.Sorted(maps.Keys(r.Configs)) {
-		d.Configs = append(d.Configs, topics.Config{Name: name, Value: new(schema.PlainConfig(name, r.Configs[name]))})
+		value, err := schema.PlainConfig(name, r.Configs[name])
+		if err != nil {
+			return err
+		}
+		d.Configs = append(d.Configs, topics.Config{Name: name, Value: &value})
 	}
 	return c.editTopics(func(e topics.Editor) error {
 		plan, err := e.PlanCreation(d)

@@ -483,7 +483,7 @@ func (n *Node) Consumers(group uint64, done func([]partition.Consumer, bool)) {
 		p, ok := n.partitions[group]
 		var all []partition.Consumer
 		if ok {
-			all = p.Consumers(partition.Retention{}, nil)
+			all = p.Consumers(partition.Retention{})
 		}
 		n.mu.Unlock()
 		done(all, ok)

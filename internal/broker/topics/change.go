@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -68,7 +69,7 @@ func (e Editor) optionsAfter(t *metadata.Topic, c Change) (schema.TopicOptions, 
 		if err == nil && len(c.Configs) > 0 {
 			o = configured
 		}
-		o, err = e.updated(o, c)
+		o, err = e.updated(o, t.Partitions, c)
 		if err != nil {
 			return o, err
 		}
@@ -84,7 +85,8 @@ func setConfigs(configs map[string]*string) func(own map[string]string) error {
 		for _, name := range slices.Sorted(maps.Keys(configs)) {
 			_, err := schema.TopicConfigSpecs.Of(name) // The deletion of a mistyped name would succeed.
 			if value := configs[name]; value != nil {
-				err = Set(schema.TopicConfigSpecs, own, own, Config{Name: name, Value: new(schema.PlainConfig(name, *value))})
+				plain, unreadable := schema.PlainConfig(name, *value)
+				err = cmp.Or(unreadable, Set(schema.TopicConfigSpecs, own, own, Config{Name: name, Value: &plain}))
 			} else {
 				delete(own, name)
 			}
@@ -97,7 +99,7 @@ func setConfigs(configs map[string]*string) func(own map[string]string) error {
 }
 
 // updated makes the checks that the primary makes of options, because the primary returns only a code, without details.
-func (e Editor) updated(o schema.TopicOptions, c Change) (schema.TopicOptions, error) {
+func (e Editor) updated(o schema.TopicOptions, partitions uint32, c Change) (schema.TopicOptions, error) {
 	for _, option := range c.Options {
 		key := option.Key.String()
 		if _, twice := c.Configs[schema.SettingOf(key).Config]; twice {
@@ -110,7 +112,7 @@ func (e Editor) updated(o schema.TopicOptions, c Change) (schema.TopicOptions, e
 		err = schema.CheckOptionsLevel(block, level)
 	}
 	if err == nil {
-		o, err = o.UpdateAtLevel(block, level)
+		o, err = o.UpdateAtLevel(block, level, partitions)
 	}
 	if err == nil {
 		err = e.Conn.ReplicaRules().CheckUpdate(block)

@@ -68,9 +68,6 @@ func (e Editor) PlanCreation(d Declaration) (Plan, error) {
 	}
 	stream := galgo.NamedID(path.Stream)
 	p.operation, p.body = schema.OperationCreateConfiguredTopic, metadata.ConfiguredTopic{Stream: stream, Partitions: p.Added, Name: path.Topic, Options: p.Options, Nodes: d.Nodes}
-	if p.Options.Configs == "" && len(p.Options.AppendExplicit(nil)) == 0 { // A topic without options is created as Iggy's clients do it.
-		p.operation, p.body = schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: stream, Partitions: p.Added, Name: path.Topic}
-	}
 	return p, err
 }
 
@@ -96,6 +93,9 @@ func (r Rules) optionsOf(d *Declaration) (o schema.TopicOptions, _ error) {
 	o, err = r.initialOptions(native.initial, schema.NewTopicConfigs(configs), partitions)
 	if err != nil {
 		return o, err
+	}
+	if level.Has(schema.OneRetention) {
+		o = o.Settled(partitions, false)
 	}
 	if r.replicas.Placed && d.Factor > 0 && (d.Factor == 1 || r.replicas.Nodes >= CommonFactor || d.Nodes != nil) {
 		o = o.WithReplicationFactor(d.Factor)
@@ -159,7 +159,7 @@ func (r Rules) initialOptions(options []galgo.Header, configs schema.TopicConfig
 // nativeOptions are galgo's options in a Declaration.
 type nativeOptions struct {
 	initial []galgo.Header
-	// cleanup has those of retention, compaction and schema validation, which overlap with configs. They apply like an update.
+	// cleanup has those of retention, compression, compaction and schema validation, which overlap with configs. They apply like an update.
 	cleanup codec.Options
 	compact bool
 }
@@ -171,7 +171,7 @@ func splitOptions(block codec.Options, level schema.Level) (n nativeOptions, _ e
 	}
 	for _, e := range entries {
 		key := e.Key.String()
-		if schema.IsConfigOption(key) || key == galgo.OptionMessageExpiry || key == galgo.OptionMaxTopicSize {
+		if schema.IsConfigOption(key) || key == galgo.OptionMessageExpiry || key == galgo.OptionMaxTopicSize || key == galgo.OptionCompressionAlgorithm || key == galgo.OptionKeepUnread {
 			n.cleanup = schema.AppendOption(n.cleanup, key, e.Value)
 		} else {
 			n.initial = append(n.initial, e)
@@ -189,7 +189,7 @@ func (n nativeOptions) applyCleanup(o schema.TopicOptions, d *Declaration, level
 	if len(n.cleanup) == 0 {
 		return o, nil
 	}
-	updated, err := o.UpdateAtLevel(n.cleanup, level)
+	updated, err := o.UpdateAtLevel(n.cleanup, level, uint32(d.Partitions))
 	if err != nil {
 		return o, err
 	}

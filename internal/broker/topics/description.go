@@ -8,8 +8,6 @@ import (
 	"galgo"
 	"galgo/internal/api/adminapi"
 	"galgo/internal/api/units"
-	"galgo/internal/broker"
-	"galgo/internal/message/compression"
 	"galgo/internal/metadata/schema"
 )
 
@@ -20,8 +18,6 @@ type Description struct {
 	// Unused has the others that a change would give an effect.
 	Unused  []adminapi.TopicSetting `json:"unused_settings,omitempty"`
 	Configs []StoredConfig          `json:"kafka_configs,omitempty"`
-	// WithoutEffect lists the options that ask for something that the server does not do.
-	WithoutEffect []string `json:"options_without_effect,omitempty"`
 }
 
 // StoredConfig is a config that a topic has, as Kafka's clients would write it.
@@ -31,7 +27,7 @@ type StoredConfig struct {
 	HasEffect bool   `json:"has_effect"`
 }
 
-// Describe lists each setting once.
+// Describe lists each setting that has an effect once, by Kafka's name if it has one.
 func (s Settings) Describe() (d Description) {
 	configs, level := s.topic.Options.Configs, s.rules.view.Level()
 	for name, value := range configs.WithoutNotes().All {
@@ -41,12 +37,10 @@ func (s Settings) Describe() (d Description) {
 	isSet := map[string]bool{}
 	for _, v := range s.Values {
 		shown := s.describe(v)
-		if s.isUnfulfilled(v) {
-			shown.HasEffect, d.WithoutEffect = false, append(d.WithoutEffect, v.Option)
-		}
 		switch origin := Origin(shown.Origin); {
-		case isSet[v.PartOf]:
-		case origin == OriginTopic, origin != OriginDefault && shown.HasEffect:
+		case isSet[v.PartOf], !shown.HasEffect:
+		case v.Option == galgo.OptionCompressionAlgorithm, v.Option == galgo.OptionSegmentSize: // Their configs show them.
+		case origin != OriginDefault:
 			isSet[shown.Name] = true
 			defaults = slices.DeleteFunc(defaults, func(whole adminapi.TopicSetting) bool { return whole.Name == v.PartOf })
 			if origin == OriginTopic {
@@ -54,7 +48,7 @@ func (s Settings) Describe() (d Description) {
 			} else {
 				defaults = append(defaults, shown)
 			}
-		case v.PartOf != "" || !shown.HasEffect:
+		case v.PartOf != "":
 		case v.Basic:
 			defaults = append(defaults, shown)
 		case shown.Changeable:
@@ -62,7 +56,6 @@ func (s Settings) Describe() (d Description) {
 		}
 	}
 	d.Settings = append(d.Settings, defaults...)
-	slices.Sort(d.WithoutEffect)
 	return d
 }
 
@@ -75,11 +68,13 @@ func (s Settings) describe(v Value) adminapi.TopicSetting {
 	if _, mirrored := s.rules.view.MirrorOf(s.topic); mirrored && v.AsConfig == v.BuiltIn { // A mirror stores the defaults of its source too.
 		d.Origin = string(OriginDefault)
 	}
-	isLimit := v.Config == schema.ConfigRetentionMs || v.Config == schema.ConfigRetentionBytes
+	if v.Config == schema.ConfigSegmentBytes && o.SegmentSize <= o.Configs.Scaled(v.Config, 1) && o.Explicit(galgo.OptionSegmentSize) {
+		d.Value, d.Default, d.Origin = units.Limit(o.SegmentSize), units.Limit(galgo.SegmentSizeDefault), string(OriginTopic)
+	}
 	if v.ByOption {
 		value, isSet := v.OptionIn(o)
-		if isLimit {
-			d.HasEffect, d.Description = true, v.Listed().Description
+		if v.Config == schema.ConfigRetentionBytes {
+			d.Description = v.Listed().Description
 		}
 		d.Name, d.Alias, d.Origin, d.Changeable = v.Option, v.Config, string(OriginDefault), v.Listed().Updatable
 		d.Value, d.Default = readableOption(v.Setting, value), readableOption(v.Setting, v.Listed().Default)
@@ -87,37 +82,26 @@ func (s Settings) describe(v Value) adminapi.TopicSetting {
 			d.Origin = string(OriginTopic)
 		}
 	}
-	if isLimit { // The other name has another meaning.
+	if v.Config == schema.ConfigRetentionBytes { // One is of the whole topic, and the other of each partition.
 		d.Alias = ""
 	}
 	return d
 }
 
-// isUnfulfilled reports whether an option is on, and the server does not do what it asks for.
-func (s Settings) isUnfulfilled(v Value) bool {
-	t, view := s.topic, s.rules.view
-	switch v.Option {
-	case galgo.OptionCompressionAlgorithm:
-		return t.Options.Compression == galgo.CompressionGzip && broker.StoredCodec(t, compression.None) != compression.Gzip
-	case galgo.OptionPreallocateSegments:
-		value, _ := v.OptionIn(&t.Options)
-		return value.String() == "true" && !v.HasEffect(t.Options.Configs, view.Level())
-	}
-	return false
-}
-
 // note says what a value leaves open.
 func (s Settings) note(v Value) string {
 	o := &s.topic.Options
-	age, size := sparingLimits(s.rules.node, s.topic)
-	fate := map[bool]string{true: "keeps unread messages", false: "deletes unread messages too"}
+	l, fate := o.Limits(s.topic.Partitions, false), "deletes unread messages too"
+	if l.KeepUnread {
+		fate = "keeps unread messages"
+	}
 	switch {
-	case v.Option == galgo.OptionMessageExpiry && o.MessageExpiry != galgo.Never:
-		return fate[age]
-	case v.Option == galgo.OptionMaxTopicSize && o.MaxTopicSize != galgo.Never && v.ByOption:
-		return "of the whole topic; " + fate[size]
-	case v.Option == galgo.OptionMaxTopicSize && o.MaxTopicSize != galgo.Never:
-		return "of each partition; " + fate[size]
+	case v.Config == schema.ConfigRetentionMs && l.Age != galgo.Never:
+		return fate
+	case v.Config == schema.ConfigRetentionBytes && l.TopicBytes != galgo.Never:
+		return "of the whole topic; " + fate
+	case v.Config == schema.ConfigRetentionBytes && l.PartitionBytes != galgo.Never:
+		return "of each partition; " + fate
 	case v.Option != galgo.OptionDurability && v.PartOf != galgo.OptionDurability:
 		return ""
 	case s.rules.syncs(o):

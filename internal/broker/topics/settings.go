@@ -3,7 +3,6 @@ package topics
 import (
 	"cmp"
 	"maps"
-	"math"
 	"strconv"
 
 	"galgo"
@@ -43,17 +42,19 @@ type Settings struct {
 }
 
 // Resolve reads the stored options and configs of a topic.
-func (r Rules) Resolve(t *metadata.Topic) Settings {
+func (r Rules) Resolve(stored *metadata.Topic) Settings {
+	t := new(*stored)
+	t.Options = t.Options.Settled(t.Partitions, r.node.KeepUnread) // So it looks the same before and after the raise.
 	s := Settings{Values: make([]Value, len(schema.TopicSettings)), Defaults: r.Defaults(), rules: r, topic: t}
 	if !t.Options.Configs.FollowsDefaults() {
 		s.Defaults.Cluster = ""
 	}
 	configs := configsOf(&t.Options, t.Partitions)
 	own := schema.OwnConfigs(configs)
-	age, size := t.Options.LimitsByOption(t.Partitions)
+	isShared := t.Options.Limits(t.Partitions, false).TopicBytes != galgo.Never
 	for i := range s.Values {
 		v := Value{Setting: &schema.TopicSettings[i]}
-		v.ByOption = v.Config == "" || v.SpansConfigs() || age && v.Config == schema.ConfigRetentionMs || size && v.Config == schema.ConfigRetentionBytes
+		v.ByOption = v.Config == "" || v.SpansConfigs() || isShared && v.Config == schema.ConfigRetentionBytes
 		v.BuiltIn = r.builtIn(t, v.Setting)
 		value, stored := configs[v.Config]
 		_, isOwn := own[v.Config]
@@ -66,8 +67,6 @@ func (r Rules) Resolve(t *metadata.Topic) Settings {
 			v.AsConfig, v.Origin = value, OriginKept
 		case stored:
 			v.AsConfig, v.Origin = value, OriginNode
-		case v.Config == schema.ConfigKeepUnread && KeepsUnread(r.node, t):
-			v.AsConfig, v.Origin = "true", OriginNode
 		case v.Config == schema.ConfigFollowDefaults && !t.Options.Configs.FollowsDefaults() && v.HasEffect(t.Options.Configs, r.view.Level()):
 			v.AsConfig, v.Origin = "false", OriginKept
 		default:
@@ -104,45 +103,28 @@ func (r Rules) builtIn(t *metadata.Topic, s *schema.Setting) string {
 
 // KeepsUnread reports whether a topic has a limit of retention that spares unread messages.
 func KeepsUnread(node *broker.TopicOptions, t *metadata.Topic) bool {
-	age, size := sparingLimits(node, t)
-	return age || size
-}
-
-func sparingLimits(node *broker.TopicOptions, t *metadata.Topic) (age, size bool) {
-	o := &t.Options
-	age, size = o.LimitsByOption(t.Partitions)
-	spares := func(limit uint64, byOption bool) bool {
-		return limit != galgo.Never && o.Configs.KeepsUnread(node.KeepUnread && byOption)
-	}
-	return spares(o.MessageExpiry, age), spares(o.MaxTopicSize, size)
+	l := t.Options.Limits(t.Partitions, node.KeepUnread)
+	return l.Any() && l.KeepUnread
 }
 
 // configsOf returns the configs of a topic with their notes. A limit that was set as an option appears as the closest config.
 func configsOf(o *schema.TopicOptions, partitions uint32) map[string]string {
 	configs := maps.Collect(o.Configs.All)
 	age, size := o.LimitsByOption(partitions)
+	l := o.Limits(partitions, false)
 	if age {
-		configs[schema.ConfigRetentionMs] = unscaled(o.MessageExpiry, 1000)
+		configs[schema.ConfigRetentionMs] = schema.Unscaled(l.Age, 1000)
 	}
 	if size {
-		configs[schema.ConfigRetentionBytes] = unscaled(o.MaxTopicSize, uint64(max(partitions, 1)))
+		configs[schema.ConfigRetentionBytes] = schema.Unscaled(l.TopicBytes, uint64(max(partitions, 1)))
 	}
 	return configs
 }
 
-// unscaled divides a limit and rounds up, so that writing the result back deletes no additional
-// messages.
-func unscaled(limit, by uint64) string {
-	if limit > math.MaxInt64 {
-		return "-1"
-	}
-	return strconv.FormatUint((limit+by-1)/by, 10)
-}
-
-// withConfigs is the inverse of configsOf, for a topic whose partitions go from one number to another. A limit that was set as an
-// option has another meaning than the config, so it turns into one only if its value changes.
+// withConfigs is the inverse of configsOf, for a topic whose partitions go from one number to another. A limit that only
+// appears as a config turns into one if its value changes.
 func withConfigs(o schema.TopicOptions, configs map[string]string, from, to uint32) (schema.TopicOptions, error) {
-	stored, was, old := maps.Clone(configs), configsOf(&o, from), o.Configs
+	stored, was := maps.Clone(configs), configsOf(&o, from)
 	stays := func(name string, byOption bool) bool {
 		unchanged := byOption && configs[name] == was[name]
 		if unchanged {
@@ -152,6 +134,5 @@ func withConfigs(o schema.TopicOptions, configs map[string]string, from, to uint
 	}
 	age, size := o.LimitsByOption(from)
 	age, size = stays(schema.ConfigRetentionMs, age), stays(schema.ConfigRetentionBytes, size)
-	o.Configs = schema.NewTopicConfigs(stored)
-	return o.Reconfigured(old, to, age, size)
+	return o.Reconfigured(schema.NewTopicConfigs(stored), o.Configs, to, age, size)
 }

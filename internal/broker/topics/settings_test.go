@@ -39,6 +39,7 @@ func TestTheRaiseShowsTheRulesOfAnOldTopic(t *testing.T) {
 	n := withOldTopic(t)
 	want := valuesAt(n)
 	want[" "+schema.ConfigIdleGroupsHold], want[" "+schema.ConfigFollowDefaults] = "true", "false"
+	want[" "+schema.ConfigKeepUnread] = "true" // An Iggy client has created it.
 	n.RaiseTo(schema.LevelKnown)
 	if got := valuesAt(n); !maps.Equal(got, want) {
 		t.Errorf("the values are %v, want %v", got, want)
@@ -50,7 +51,7 @@ func TestTheRaiseShowsTheRulesOfAnOldTopic(t *testing.T) {
 			kept = append(kept, s.Name+"="+s.Value)
 		}
 	}
-	if want := []string{"idle.groups.hold=true", "follow.defaults=false", "message.timestamp.after.max.ms=unlimited"}; !slices.Equal(kept, want) {
+	if want := []string{"keep.unread=true", "idle.groups.hold=true", "follow.defaults=false", "message.timestamp.after.max.ms=unlimited"}; !slices.Equal(kept, want) {
 		t.Errorf("the topic shows %v, want %v", kept, want)
 	}
 }
@@ -72,8 +73,8 @@ func TestAnOldTopicChangesItsRulesOnlyOnRequest(t *testing.T) {
 	} {
 		var err error
 		o, err = withConfigs(o, defaults.WithOwn(configsOf(&o, 1), step.own), 1, 1)
-		if err != nil || o.Configs.IdleGroupsHold() != step.holds || o.Configs.FollowsDefaults() != step.follow || o.MessageExpiry != step.expiry {
-			t.Fatalf("after %v the expiry is %d, and the configs are %q; %v", step.own, o.MessageExpiry, o.Configs, err)
+		if err != nil || o.Configs.IdleGroupsHold() != step.holds || o.Configs.FollowsDefaults() != step.follow || o.Limits(1, true).Age != step.expiry {
+			t.Fatalf("after %v the expiry is %d, and the configs are %q; %v", step.own, o.Limits(1, true).Age, o.Configs, err)
 		}
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"galgo/internal/api/when"
+	"galgo/internal/api/units"
 )
 
 const (
@@ -36,13 +36,9 @@ func parseRetryAfter(text string, now time.Time) (delay time.Duration, ok bool) 
 	case strings.Trim(text, "0123456789.") == "":
 		seconds, err := strconv.ParseFloat(text, 64)
 		delay, ok = time.Duration(min(seconds, laterMax.Seconds())*float64(time.Second)), err == nil
-	case when.CheckUnits(text) == nil && !strings.Contains(strings.ToLower(text), "ago") && text[0] != '-':
-		var err error
-		delay, err = time.ParseDuration(text)
-		ok = err == nil
-		if !ok {
-			delay, ok = when.ParseAge(text)
-		}
+	default:
+		span, err := units.ParseDuration(text)
+		delay, ok = span, err == nil
 	}
 	return min(max(delay, laterMin), laterMax).Round(time.Millisecond), ok
 }

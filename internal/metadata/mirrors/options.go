@@ -34,7 +34,7 @@ func followedConfigs(o *schema.TopicOptions) map[string]string {
 // Overwrites reports whether options differ in anything that follows the source, or in their protection: a mirror deletes
 // what its source has deleted, and its removal deletes its topics.
 func Overwrites(a, b *schema.TopicOptions) bool {
-	return a.MessageExpiry != b.MessageExpiry || a.MaxTopicSize != b.MaxTopicSize || a.KeyHash != b.KeyHash || a.Compression != b.Compression ||
+	return !a.HasLimitsOf(b) || a.KeyHash != b.KeyHash || a.Compression != b.Compression ||
 		a.Configs.Protected() != b.Configs.Protected() || a.Configs.FollowsDefaults() != b.Configs.FollowsDefaults() ||
 		a.Configs != b.Configs && !maps.Equal(followedConfigs(a), followedConfigs(b))
 }
@@ -70,6 +70,9 @@ func (t *Translation) Initial() (schema.TopicOptions, error) {
 	o, err := schema.ParseTopicOptions(block, 0)
 	if err != nil {
 		return o, err
+	}
+	if t.Level.Has(schema.OneRetention) {
+		o = o.Settled(0, false)
 	}
 	return t.Rules.Complete(o)
 }
@@ -108,8 +111,8 @@ func (t *Translation) Follow(o schema.TopicOptions, partitions uint32) (_ schema
 		}
 		omitted = append(omitted, fmt.Sprintf("%s=%.100s: the topic here is not compacted until you turn its %s off", schema.ConfigCleanupPolicy, policy, galgo.OptionLocalRetention))
 	}
-	o.Configs = schema.NewTopicConfigs(configs).WhileCopied(t.getsLocalRetention())
-	if o, err = o.Reconfigured("", partitions, false, false); err != nil {
+	o, err = o.Reconfigured(schema.NewTopicConfigs(configs).WhileCopied(t.getsLocalRetention()), "", partitions, false, false)
+	if err != nil {
 		return o, nil, err
 	}
 	// If a source names no hash, only Kafka's clients have placed its keys.
@@ -124,7 +127,7 @@ func (t *Translation) Follow(o schema.TopicOptions, partitions uint32) (_ schema
 	if t.getsLocalRetention() {
 		block = schema.AppendOption(block, galgo.OptionLocalRetention, galgo.StringValue(t.LocalRetention))
 	}
-	o, err = o.Update(block)
+	o, err = o.Edited(partitions, func(o schema.TopicOptions) (schema.TopicOptions, error) { return o.Update(block) })
 	return o, omitted, err
 }
 

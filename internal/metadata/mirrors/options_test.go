@@ -28,9 +28,10 @@ func TestOnlyCompactionWaitsForLocalRetention(t *testing.T) {
 	for policy, expiry := range map[string]uint64{"compact": galgo.Never, "compact,delete": 5e6} {
 		source := Translation{Values: map[string]string{schema.ConfigCleanupPolicy: policy, schema.ConfigRetentionMs: "5000"}}
 		own := schema.DefaultTopicOptions()
-		own.Configs, own.MessageExpiry = "remote.storage.enable=true\n", 1e6
+		own, _ = own.Update(schema.AppendOption(nil, galgo.OptionMessageExpiry, galgo.Uint64Value(1e6)))
+		own.Configs = "remote.storage.enable=true\n"
 		got, omitted, err := source.Follow(own, 2)
-		if err != nil || !got.Configs.Tiered() || got.MessageExpiry != expiry || len(omitted) != 1 {
+		if err != nil || !got.Configs.Tiered() || got.Limits(1, true).Age != expiry || len(omitted) != 1 {
 			t.Errorf("%s: got %+v without %q, %v", policy, got, omitted, err)
 		}
 	}

@@ -121,7 +121,7 @@ func FuzzTopicOptions(f *testing.F) {
 			}
 			return
 		}
-		if o.MaxTopicSize < o.SegmentSize || o.SegmentSize%galgo.SegmentSizeUnit != 0 || o.MessageExpiry == 0 {
+		if o.topicSize < o.SegmentSize || o.SegmentSize%galgo.SegmentSizeUnit != 0 || o.expiry == 0 {
 			t.Fatalf("accepted %+v", o)
 		}
 		again, err := ParseTopicOptions(o.AppendExplicit(nil), partitions)
@@ -158,12 +158,12 @@ func FuzzUpdateResource(f *testing.F) {
 		if req.Scope == galgo.ScopeStream && u.Name == nil {
 			t.Fatalf("%+v is accepted without a name", req)
 		}
-		o, err := u.Apply(DefaultTopicOptions(), Level3)
+		o, err := u.Apply(DefaultTopicOptions(), Level3, 1)
 		if err != nil {
 			return
 		}
 		state, _, err := DecodeTopicOptionsState(o.AppendState(nil))
-		if again, also := u.Apply(state, Level3); err != nil || also != nil || again != o {
+		if again, also := u.Apply(state, Level3, 1); err != nil || also != nil || again != o {
 			t.Fatalf("%+v becomes %+v: %v, %v", o, again, err, also)
 		}
 	})

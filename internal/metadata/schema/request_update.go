@@ -164,7 +164,11 @@ func validateName(scope galgo.OptionScope, name string) error {
 
 // Apply returns the options of a topic after the update, with the errors of UpdateAtLevel. Unlike that, it records values
 // in their canonical form, and a reset option counts as never set.
-func (u Update) Apply(old TopicOptions, level Level) (TopicOptions, error) {
+func (u Update) Apply(old TopicOptions, level Level, partitions uint32) (TopicOptions, error) {
+	return old.Edited(partitions, func(old TopicOptions) (TopicOptions, error) { return u.applyExpanded(old, level) })
+}
+
+func (u Update) applyExpanded(old TopicOptions, level Level) (TopicOptions, error) {
 	block := encodeSorted(u.set)
 	for _, key := range u.reset {
 		info, _ := FindOption(galgo.ScopeTopic, key)
@@ -173,7 +177,7 @@ func (u Update) Apply(old TopicOptions, level Level) (TopicOptions, error) {
 		}
 		block = AppendOption(block, key, info.Default)
 	}
-	o, err := old.UpdateAtLevel(block, max(level, Level3))
+	o, err := old.updateExpanded(block, max(level, Level3))
 	if err != nil {
 		return TopicOptions{}, err
 	}

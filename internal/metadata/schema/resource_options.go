@@ -83,6 +83,9 @@ func FindOption(scope galgo.OptionScope, key string) (OptionInfo, bool) {
 	if key == "critical_keys" || key == "encryption_key_wrapped" && scope == galgo.ScopeStream {
 		return OptionInfo{Key: key, Flags: FlagReadOnly}, true
 	}
+	if key == galgo.OptionKeepUnread && scope == galgo.ScopeTopic { // It is a config, which only a create request takes here.
+		return OptionInfo{Key: key}, true
+	}
 	return OptionInfo{}, false
 }
 

@@ -82,8 +82,8 @@ func (c *compactionChange) apply(o, old *TopicOptions) error {
 		}
 	}
 	// A policy that a Kafka client has chosen stays unless the request concerns it.
-	if compacted != old.Configs.Compacted() || compacted && (o.MessageExpiry != old.MessageExpiry || o.MaxTopicSize != old.MaxTopicSize) {
-		setPolicy(configs, compacted, o.MessageExpiry != galgo.Never || o.MaxTopicSize != galgo.Never)
+	if compacted != old.Configs.Compacted() || compacted && (o.expiry != old.expiry || o.topicSize != old.topicSize) {
+		setPolicy(configs, compacted, o.expiry != galgo.Never || o.topicSize != galgo.Never)
 	}
 	o.Configs = NewTopicConfigs(configs)
 	if old.Configs.DeletesNothing() && !o.Configs.DeletesNothing() {

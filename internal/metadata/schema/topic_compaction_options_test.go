@@ -49,7 +49,7 @@ func TestBadCompactionOptionsAreRefusedByName(t *testing.T) {
 		"compaction_dirty_ratio=1.5 compaction=true", "compaction_dirty_ratio=NaN compaction=true", "compaction_dirty_ratio=0,5 compaction=true",
 	} {
 		_, created := ParseTopicOptions(textOptions(options), 1)
-		_, updated := DefaultTopicOptions().UpdateAtLevel(textOptions(options), Level3)
+		_, updated := DefaultTopicOptions().UpdateAtLevel(textOptions(options), Level3, 1)
 		key, _, _ := strings.Cut(options, "=")
 		for _, err := range []error{created, updated} {
 			if code, _ := galgo.CodeOf(err); code != galgo.CodeInvalidOptionValue || !strings.Contains(err.Error(), key) {
@@ -75,8 +75,8 @@ func TestUpdateOfATopicWithKafkasConfigs(t *testing.T) {
 	} {
 		o := DefaultTopicOptions()
 		o.Configs = TopicConfigs(strings.ReplaceAll(test.before, " ", "\n") + "\n")
-		o.MessageExpiry, o.MaxTopicSize = o.ConfiguredRetention(1)
-		got, err := o.UpdateAtLevel(textOptions(test.update), Level3)
+		o.expiry, o.topicSize = o.configuredRetention(1)
+		got, err := o.UpdateAtLevel(textOptions(test.update), Level3, 1)
 		if err != nil || configsLine(got.Configs) != test.after {
 			t.Errorf("%s: configs %q, want %q: %v", test.name, configsLine(got.Configs), test.after, err)
 		}
@@ -86,7 +86,7 @@ func TestUpdateOfATopicWithKafkasConfigs(t *testing.T) {
 func TestConfigsNeverOutgrowTheirFormat(t *testing.T) {
 	o := DefaultTopicOptions()
 	o.Configs = NewTopicConfigs(map[string]string{"a": strings.Repeat("1", TopicConfigsMax-10)})
-	if _, err := o.UpdateAtLevel(textOptions("compaction=true"), Level3); err == nil {
+	if _, err := o.UpdateAtLevel(textOptions("compaction=true"), Level3, 1); err == nil {
 		t.Error("configs are accepted that no snapshot can hold")
 	}
 }

@@ -14,12 +14,13 @@ func TestPlainConfig(t *testing.T) {
 		{"retention.ms", "15000", "15000"},
 		{"retention.ms", "-1", "-1"},
 		{"retention.ms", "1.5", "1.5"},
-		{"retention.ms", "default", "default"},
-		{"retention.ms", "10GiB", "10GiB"},
-		{"retention.bytes", "7d", "7d"},
+		{"retention.ms", "default", ""},
+		{"retention.ms", "10GiB", ""},
+		{"retention.bytes", "7d", ""},
 		{"cleanup.policy", "7d", "7d"},
 	} {
-		if got := PlainConfig(c[0], c[1]); got != c[2] {
+		got, err := PlainConfig(c[0], c[1])
+		if got != c[2] || (err != nil) != (got == "") {
 			t.Errorf("%s=%q: got %q, want %q", c[0], c[1], got, c[2])
 		}
 	}

@@ -67,7 +67,7 @@ func (k TopicConfigs) KeepsAll() bool { return k.Get("cleanup.policy") == "compa
 
 // checkRetention rejects retention limits on a compacted topic, whichever protocol sets them.
 func (o *TopicOptions) checkRetention() error {
-	if o.Configs.KeepsAll() && (o.MessageExpiry != galgo.Never || o.MaxTopicSize != galgo.Never) {
+	if o.Configs.KeepsAll() && (o.expiry != galgo.Never || o.topicSize != galgo.Never) {
 		return galgo.Errorf(galgo.CodeInvalidOptionValue, "a topic with Kafka's cleanup.policy=compact cannot have %s or %s", galgo.OptionMessageExpiry, galgo.OptionMaxTopicSize)
 	}
 	return o.Configs.checkTier()

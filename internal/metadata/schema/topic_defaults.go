@@ -126,10 +126,10 @@ func (o TopicOptions) FollowingDefaults(from, to TopicConfigs, partitions uint32
 			Defaults{Cluster: to}.inherit(configs, name)
 		}
 	}
-	if o.Configs = NewTopicConfigs(configs); o.Configs == old {
+	if NewTopicConfigs(configs) == old {
 		return o, nil
 	}
-	return o.Reconfigured(old, partitions, overridden[ConfigRetentionMs], overridden[ConfigRetentionBytes])
+	return o.Reconfigured(NewTopicConfigs(configs), old, partitions, overridden[ConfigRetentionMs], overridden[ConfigRetentionBytes])
 }
 
 // keepLiftedLimits stores "no limit" as the topic's own config if an update of another protocol has asked for that. A later
@@ -139,18 +139,34 @@ func (o *TopicOptions) keepLiftedLimits(old *TopicOptions) error {
 		return nil
 	}
 	mayDeleteNow := old.Configs.DeletesNothing() && !o.Configs.DeletesNothing()
-	if o.MessageExpiry == galgo.Never && (mayDeleteNow || old.MessageExpiry != galgo.Never) {
+	if o.expiry == galgo.Never && (mayDeleteNow || old.expiry != galgo.Never) {
 		o.Configs = o.Configs.with(ConfigRetentionMs, "-1")
 	}
-	if o.MaxTopicSize == galgo.Never && (mayDeleteNow || old.MaxTopicSize != galgo.Never) {
+	if o.topicSize == galgo.Never && (mayDeleteNow || old.topicSize != galgo.Never) {
 		o.Configs = o.Configs.with(ConfigRetentionBytes, "-1")
 	}
 	return o.Configs.CheckSize()
 }
 
-// Reconfigured checks the configs, which have replaced old, and updates the options for retention to match. It keeps a limit
-// that another protocol has set, unless the cleanup policy now ends all deletion.
-func (o TopicOptions) Reconfigured(old TopicConfigs, partitions uint32, keepExpiry, keepSize bool) (TopicOptions, error) {
+// Reconfigured checks the configs that replace old, and returns the options with them. It keeps a limit that another
+// protocol has set, unless the cleanup policy now ends all deletion.
+func (o TopicOptions) Reconfigured(configs, old TopicConfigs, partitions uint32, keepExpiry, keepSize bool) (TopicOptions, error) {
+	wasSettled := o.settled
+	if wasSettled { // An age that has not changed keeps the microseconds that an Iggy client has sent.
+		age, _ := configs.limits()
+		keepExpiry = age == o.Limits(partitions, false).Age
+	}
+	return o.Edited(partitions, func(o TopicOptions) (TopicOptions, error) {
+		if wasSettled && configs.Get(ConfigCompression) != o.Configs.Get(ConfigCompression) {
+			i, _ := optionIndex(galgo.OptionCompressionAlgorithm)
+			o.Compression, o.sent[i] = galgo.CompressionNone, sentOption{}
+		}
+		o.Configs = configs
+		return o.reconfigureExpanded(old, partitions, keepExpiry, keepSize)
+	})
+}
+
+func (o TopicOptions) reconfigureExpanded(old TopicConfigs, partitions uint32, keepExpiry, keepSize bool) (TopicOptions, error) {
 	if err := o.Configs.CheckSize(); err != nil {
 		return o, err
 	}
@@ -163,12 +179,12 @@ func (o TopicOptions) Reconfigured(old TopicConfigs, partitions uint32, keepExpi
 			ConfigMinCompactionLag, o.Configs.Get(ConfigMinCompactionLag), ConfigMaxCompactionLag, o.Configs.Get(ConfigMaxCompactionLag))
 	}
 	endsDeletion := o.Configs.DeletesNothing() && !old.DeletesNothing()
-	expiry, size := o.ConfiguredRetention(partitions)
+	expiry, size := o.configuredRetention(partitions)
 	var update []byte
-	if expiry != o.MessageExpiry && (endsDeletion || !keepExpiry) {
+	if expiry != o.expiry && (endsDeletion || !keepExpiry) {
 		update = AppendOption(update, galgo.OptionMessageExpiry, galgo.Uint64Value(expiry))
 	}
-	if size != o.MaxTopicSize && (endsDeletion || !keepSize) {
+	if size != o.topicSize && (endsDeletion || !keepSize) {
 		update = AppendOption(update, galgo.OptionMaxTopicSize, galgo.Uint64Value(size))
 	}
 	return o.Update(update)

@@ -9,9 +9,9 @@ import (
 func TestDefaultsSpareWhatOthersHaveSet(t *testing.T) {
 	const from, to = "retention.ms=7\n", "retention.ms=8\n"
 	following := DefaultTopicOptions()
-	following.Configs, following.MessageExpiry = Defaults{Cluster: from}.Initial(), 7000
+	following.Configs, following.expiry = Defaults{Cluster: from}.Initial(), 7000
 	updated := func(expiry uint64) TopicOptions {
-		o, err := following.UpdateAtLevel(rawBlock(galgo.OptionMessageExpiry, galgo.Uint64Value(expiry)), Level5)
+		o, err := following.UpdateAtLevel(rawBlock(galgo.OptionMessageExpiry, galgo.Uint64Value(expiry)), Level5, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -24,8 +24,8 @@ func TestDefaultsSpareWhatOthersHaveSet(t *testing.T) {
 	}{
 		"inherited": {following, from, 8000}, "set": {updated(5000), from, 5000}, "lifted": {updated(galgo.Never), from, galgo.Never}, "older": {DefaultTopicOptions(), "", galgo.Never},
 	} {
-		if o, err := c.options.FollowingDefaults(c.from, to, 1); err != nil || o.MessageExpiry != c.want {
-			t.Errorf("%s: the expiry is %d, want %d: %v", name, o.MessageExpiry, c.want, err)
+		if o, err := c.options.FollowingDefaults(c.from, to, 1); err != nil || o.expiry != c.want {
+			t.Errorf("%s: the expiry is %d, want %d: %v", name, o.expiry, c.want, err)
 		}
 	}
 }

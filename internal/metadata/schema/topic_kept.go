@@ -10,31 +10,39 @@ const (
 	ConfigFollowDefaults = "follow.defaults"
 )
 
-// keptRules are the configs that give a topic the rules which all topics had below Level5. A topic stores them as it does
-// the defaults of a node, and not as its own. So a client that replaces all configs of the topic does not remove them
-// without knowing, and MirrorMaker does not copy them to a Kafka that would reject them.
-var keptRules = Defaults{Static: NewTopicConfigs(map[string]string{ConfigIdleGroupsHold: "true", ConfigTimeAhead: longest})}
+// keptValues are the configs that the server gives a topic because of its origin. A topic stores them as it does the defaults
+// of a node, and not as its own. So a client that replaces all configs of the topic does not remove them without knowing, and
+// MirrorMaker does not copy them to a Kafka that would reject them.
+var keptValues = Defaults{Static: NewTopicConfigs(map[string]string{ConfigIdleGroupsHold: "true", ConfigTimeAhead: longest, ConfigKeepUnread: "true"})}
 
 // KeptRulesMax is the most bytes that WithKeptRules adds.
 var KeptRulesMax = len(TopicConfigs("").WithKeptRules())
 
 // WithKeptRules returns the configs with which a topic from below Level5 goes on keeping and accepting the same messages.
 func (k TopicConfigs) WithKeptRules() TopicConfigs {
-	configs := maps.Collect(k.All)
-	keptRules.inherit(configs, ConfigIdleGroupsHold)
+	k = k.withKept(ConfigIdleGroupsHold)
 	if k.Get(ConfigTimeAhead) == "" && k.Get(ConfigTimeDifference) == "" {
-		keptRules.inherit(configs, ConfigTimeAhead)
+		k = k.withKept(ConfigTimeAhead)
 	}
+	return k
+}
+
+func (k TopicConfigs) withKept(name string) TopicConfigs {
+	configs := maps.Collect(k.All)
+	keptValues.inherit(configs, name)
 	return NewTopicConfigs(configs)
 }
 
-// IsKept reports whether WithKeptRules has stored a config, and no client has set it since.
+// IsKept reports whether the server has stored one of keptValues, and no client has set the config since.
 func (k TopicConfigs) IsKept(name string) bool {
-	return keptRules.Static.Get(name) != "" && k.Get(noteStatic+name) != ""
+	return keptValues.Static.Get(name) != "" && k.Get(noteStatic+name) != ""
 }
 
 // sizeMax leaves room for the kept rules, because the raise must also succeed for a topic whose configs are full.
 func (k TopicConfigs) sizeMax() int {
+	if k.Get(noteOverfull) != "" {
+		return TopicConfigsMax + KeptRulesMax + settledMax
+	}
 	if k.IsKept(ConfigIdleGroupsHold) || k.IsKept(ConfigTimeAhead) {
 		return TopicConfigsMax + KeptRulesMax
 	}

@@ -17,11 +17,15 @@ const (
 	MarkRestoring = "restoring"
 	// MarkMirror has the name of the mirror that copies the topic, until it is promoted.
 	MarkMirror = "mirror"
+	// MarkDeletesUnread says that the topic has a limit, and not ConfigKeepUnread, which Iggy's clients take for granted.
+	MarkDeletesUnread = "deletes_unread"
+	// MarkPartitionBytes has ConfigRetentionBytes, of which the option of the size shows only the sum.
+	MarkPartitionBytes = "partition_bytes"
 )
 
 // IsMark reports whether the key of an option is that of a mark.
 func IsMark(key string) bool {
-	return key == MarkCatchingUp || key == MarkRestoring || key == MarkMirror
+	return key == MarkCatchingUp || key == MarkRestoring || key == MarkMirror || key == MarkDeletesUnread || key == MarkPartitionBytes
 }
 
 // AddMark adds a mark to the derived options.

@@ -48,6 +48,15 @@ func (k TopicConfigs) with(name, value string) TopicConfigs {
 	return NewTopicConfigs(configs)
 }
 
+// without removes a config with its notes.
+func (k TopicConfigs) without(name string) TopicConfigs {
+	configs := maps.Collect(k.All)
+	for _, prefix := range [...]string{"", noteInherited, noteStatic} {
+		delete(configs, prefix+name)
+	}
+	return NewTopicConfigs(configs)
+}
+
 // CheckSize returns an error if the configs cannot be stored.
 func (k TopicConfigs) CheckSize() error {
 	if len(k) > TopicConfigsMax && len(k) > k.sizeMax() {

@@ -9,7 +9,12 @@ import (
 )
 
 // OptionLevel returns the first feature level that has a topic option, or 0 if it needs none.
-func OptionLevel(key string) Level { return optionNamed(key).level }
+func OptionLevel(key string) Level {
+	if key == galgo.OptionKeepUnread {
+		return OneRetention.Level
+	}
+	return optionNamed(key).level
+}
 
 // CheckOptionsLevel refuses the options that a feature level does not include, with the code with which
 // the release of that level refuses them. It leaves a malformed block to the other checks.

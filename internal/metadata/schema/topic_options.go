@@ -13,11 +13,9 @@ import (
 // TopicOptions holds the effective options of a topic, whether a client set them or the server
 // filled them in. It is comparable with ==.
 type TopicOptions struct {
-	Compression                  galgo.CompressionAlgorithm
-	MessageExpiry                uint64 // µs, galgo.Never
-	MaxTopicSize                 uint64 // bytes, galgo.Never
-	SegmentSize                  uint64 // bytes
-	EnforceFsync                 bool   // see Durability
+	Compression                  galgo.CompressionAlgorithm // none in settled options, which have ConfigCompression
+	SegmentSize                  uint64                     // bytes
+	EnforceFsync                 bool                       // see Durability
 	MessagesRequiredToSave       uint32
 	SizeOfMessagesRequiredToSave uint64 // bytes
 	PreallocateSegments          bool
@@ -26,6 +24,10 @@ type TopicOptions struct {
 	ReplicationFactor            uint32 // 0 if no client has asked for one
 	Replicas                     uint8  // 0 for auto; see ReplicasIn
 	Configs                      TopicConfigs
+
+	// Limits reads the retention. Settled options have no expiry, and a size only for the whole topic.
+	expiry, topicSize uint64 // µs and bytes, or galgo.Never
+	settled           bool
 
 	// sent holds the values that clients sent, in the order of optionSpecs; a zero kind means not
 	// sent. The first options block of a response shows these, and after an update they can differ
@@ -65,8 +67,8 @@ func (o *TopicOptions) Durability() Durability {
 func DefaultTopicOptions() TopicOptions {
 	return TopicOptions{
 		Compression:                  galgo.CompressionNone,
-		MessageExpiry:                galgo.Never,
-		MaxTopicSize:                 galgo.Never,
+		expiry:                       galgo.Never,
+		topicSize:                    galgo.Never,
 		SegmentSize:                  galgo.SegmentSizeDefault,
 		MessagesRequiredToSave:       galgo.MessagesRequiredToSaveDefault,
 		SizeOfMessagesRequiredToSave: galgo.SizeOfMessagesRequiredToSaveDefault,
@@ -103,7 +105,11 @@ func ParseTopicOptions(block codec.Options, partitions uint32) (TopicOptions, er
 			persisted = persisted || asked
 			continue
 		}
-		if set := optionNamed(string(e.Key.Data)).write; set != nil {
+		set := optionNamed(string(e.Key.Data)).write
+		if string(e.Key.Data) == galgo.OptionKeepUnread {
+			set = setKeepUnread
+		}
+		if set != nil {
 			if err := set(&o, e); err != nil {
 				return TopicOptions{}, err
 			}
@@ -145,7 +151,11 @@ func CheckTopicUpdate(block codec.Options) error {
 
 // UpdateAtLevel returns the options after a client's UpdateTopic at a feature level. From Level3 on,
 // it is Update with the compaction options, and it keeps the Kafka configs in agreement.
-func (o TopicOptions) UpdateAtLevel(block codec.Options, level Level) (TopicOptions, error) {
+func (o TopicOptions) UpdateAtLevel(block codec.Options, level Level, partitions uint32) (TopicOptions, error) {
+	return o.Edited(partitions, func(o TopicOptions) (TopicOptions, error) { return o.updateExpanded(block, level) })
+}
+
+func (o TopicOptions) updateExpanded(block codec.Options, level Level) (TopicOptions, error) {
 	if level < Level3 {
 		return o.Update(block)
 	}
@@ -173,7 +183,7 @@ func (o TopicOptions) UpdateAtLevel(block codec.Options, level Level) (TopicOpti
 	return o, nil
 }
 
-// Update returns the options after an update that leaves the Kafka configs alone. Options in the block
+// Update returns Expanded options after an update that leaves the Kafka configs alone. Options in the block
 // replace the current ones, except that the "server default" value leaves the field unchanged. Not all
 // keys are updatable. The errors are those of ParseTopicOptions.
 func (o TopicOptions) Update(block codec.Options) (TopicOptions, error) {
@@ -181,7 +191,7 @@ func (o TopicOptions) Update(block codec.Options) (TopicOptions, error) {
 	if err != nil {
 		return TopicOptions{}, err
 	}
-	small := o.MaxTopicSize < o.SegmentSize || o.Configs.FollowsDefaults() // Either shows Level5.
+	small := o.topicSize < o.SegmentSize || o.Configs.FollowsDefaults() // Either shows Level5.
 	if err := o.update(entries); err != nil {
 		return TopicOptions{}, err
 	}
@@ -231,11 +241,11 @@ func (o *TopicOptions) send(i int, v galgo.Value) {
 // checkSizes compares options with each other and with the number of partitions. With small, the size limit may be below
 // the segment size, because retention seals segments early to fit it.
 func (o *TopicOptions) checkSizes(partitions uint32, small bool) error {
-	if small && o.MaxTopicSize < galgo.SegmentSizeMin {
-		return galgo.Errorf(galgo.CodeInvalidTopicSize, "%s %d is below the minimum of %d bytes", galgo.OptionMaxTopicSize, o.MaxTopicSize, galgo.SegmentSizeMin)
+	if small && o.topicSize < galgo.SegmentSizeMin {
+		return galgo.Errorf(galgo.CodeInvalidTopicSize, "%s %d is below the minimum of %d bytes", galgo.OptionMaxTopicSize, o.topicSize, galgo.SegmentSizeMin)
 	}
-	if !small && o.MaxTopicSize < o.SegmentSize {
-		return galgo.Errorf(galgo.CodeInvalidTopicSize, "%s %d is below %s %d", galgo.OptionMaxTopicSize, o.MaxTopicSize, galgo.OptionSegmentSize, o.SegmentSize)
+	if !small && o.topicSize < o.SegmentSize {
+		return galgo.Errorf(galgo.CodeInvalidTopicSize, "%s %d is below %s %d", galgo.OptionMaxTopicSize, o.topicSize, galgo.OptionSegmentSize, o.SegmentSize)
 	}
 	if o.PreallocateSegments && o.SegmentSize*uint64(partitions) > galgo.PreallocatedMax {
 		return galgo.Errorf(galgo.CodeInvalidOptionValue, "%s: %d partitions with segments of %d bytes exceed the preallocation limit of %d bytes", galgo.OptionPreallocateSegments, partitions, o.SegmentSize, uint64(galgo.PreallocatedMax))
@@ -375,7 +385,7 @@ func setMessageExpiry(o *TopicOptions, v galgo.Value) (bool, error) {
 	if err != nil || n == galgo.ServerDefault {
 		return n == galgo.ServerDefault, err
 	}
-	o.MessageExpiry = n
+	o.expiry = n
 	return false, nil
 }
 
@@ -384,7 +394,7 @@ func setMaxTopicSize(o *TopicOptions, v galgo.Value) (bool, error) {
 	if err != nil || n == galgo.ServerDefault {
 		return n == galgo.ServerDefault, err
 	}
-	o.MaxTopicSize = n
+	o.topicSize = n
 	return false, nil
 }
 

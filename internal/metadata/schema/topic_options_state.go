@@ -18,16 +18,16 @@ const topicOptionsConfigsVersion = 2
 //	off  size  field
 //	  0     1  version      1, or 2 with Kafka's configs
 //	  1     1  compression
-//	  2     1  flags        bit 0 enforce_fsync, bit 1 preallocate_segments
+//	  2     1  flags        bit 0 enforce_fsync, bit 1 preallocate_segments, from level 7 bit 2: settled
 //	  3     1  reserved     0
 //	  4     4  messages required to save
-//	  8     8  message expiry
-//	 16     8  max topic size
+//	  8     8  message expiry; never if settled
+//	 16     8  max topic size; if settled, only a limit of the whole topic
 //	 24     8  segment size
 //	 32     8  size of messages required to save
 //	 40     4  length of the explicit block
 //	 44        explicit block, in the order of keys; it alone has the options above level 1
-//	      4+n  Kafka's configs, in version 2: lines of name=value, 1 to 8192 bytes, and from level 7 KeptRulesMax more
+//	      4+n  Kafka's configs, in version 2: lines of name=value, 1 to 8192 bytes, and from level 7 KeptRulesMax and settledMax more
 func (o *TopicOptions) AppendState(b []byte) []byte {
 	flags := byte(0)
 	if o.EnforceFsync {
@@ -36,10 +36,13 @@ func (o *TopicOptions) AppendState(b []byte) []byte {
 	if o.PreallocateSegments {
 		flags |= 2
 	}
+	if o.settled {
+		flags |= 4
+	}
 	start := len(b)
 	b = append(b, topicOptionsStateVersion, byte(o.Compression), flags, 0)
 	b = le.AppendUint32(b, o.MessagesRequiredToSave)
-	for _, v := range [...]uint64{o.MessageExpiry, o.MaxTopicSize, o.SegmentSize, o.SizeOfMessagesRequiredToSave} {
+	for _, v := range [...]uint64{o.expiry, o.topicSize, o.SegmentSize, o.SizeOfMessagesRequiredToSave} {
 		b = le.AppendUint64(b, v)
 	}
 	b = codec.AppendBytes32(b, o.AppendExplicit(nil))
@@ -63,13 +66,13 @@ func DecodeTopicOptionsState(b []byte) (o TopicOptions, rest []byte, err error) 
 		c.Fail("compression", "unknown algorithm")
 	}
 	flags := c.Uint8("flags")
-	if flags > 3 {
+	if flags > 7 {
 		c.Fail("flags", "unknown flag")
 	}
-	o.EnforceFsync, o.PreallocateSegments = flags&1 != 0, flags&2 != 0
+	o.EnforceFsync, o.PreallocateSegments, o.settled = flags&1 != 0, flags&2 != 0, flags&4 != 0
 	c.Zeros("reserved", 1)
 	o.MessagesRequiredToSave = c.Uint32("messages required to save")
-	o.MessageExpiry, o.MaxTopicSize = c.Uint64("message expiry"), c.Uint64("max topic size")
+	o.expiry, o.topicSize = c.Uint64("message expiry"), c.Uint64("max topic size")
 	o.SegmentSize, o.SizeOfMessagesRequiredToSave = c.Uint64("segment size"), c.Uint64("size of messages required to save")
 	readExplicitBlock(&c, &o)
 	if version == topicOptionsConfigsVersion {
@@ -77,6 +80,9 @@ func DecodeTopicOptionsState(b []byte) (o TopicOptions, rest []byte, err error) 
 		if o.Configs == "" || o.Configs.CheckSize() != nil {
 			c.Fail("Kafka's configs", "empty or too long")
 		}
+	}
+	if o.settled && (o.expiry != galgo.Never || o.Compression != galgo.CompressionNone) {
+		c.Fail("flags", "settled options have a second copy of a config")
 	}
 	rest = c.Rest()
 	if c.Err() != nil {

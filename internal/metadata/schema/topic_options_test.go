@@ -251,7 +251,7 @@ func TestUpdate(t *testing.T) {
 
 	updated, err := created.Update(block(t, option("max_topic_size", galgo.StringValue("2 MiB")), option("message_expiry", galgo.Uint64Value(0))))
 	must(t, err)
-	if updated.MaxTopicSize != 2<<20 || updated.MessageExpiry != 1000 || updated.SegmentSize != 1<<20 {
+	if updated.topicSize != 2<<20 || updated.expiry != 1000 || updated.SegmentSize != 1<<20 {
 		t.Errorf("updated: %+v", updated)
 	}
 	diff(t, "what was sent is kept as sent", updated.AppendExplicit(nil), block(t,
@@ -304,7 +304,7 @@ func TestTopicOptionsStateRefuses(t *testing.T) {
 		"cut":                good[:len(good)-1],
 		"version 2":          change(0, 3),
 		"compression 3":      change(1, 2),
-		"a third flag":       change(2, 4),
+		"a fourth flag":      change(2, 8),
 		"reserved byte":      change(3, 1),
 		"keys out of order":  explicit(block(t, option("max_topic_size", galgo.Uint64Value(1)), option("enforce_fsync", galgo.BoolValue(true)))),
 		"unknown key":        explicit(block(t, option("unknown", galgo.Uint64Value(1)))),

@@ -72,7 +72,7 @@ func (t *TopicInfo) ResolveOptions(replicas int) {
 	if err != nil || also != nil {
 		return // not written by galgo: return it unchanged
 	}
-	effective := TopicOptions{Compression: t.Compression, MessageExpiry: t.MessageExpiry, MaxTopicSize: t.MaxTopicSize, ReplicationFactor: uint32(replicas)}
+	effective := TopicOptions{Compression: t.Compression, expiry: t.MessageExpiry, topicSize: t.MaxTopicSize, ReplicationFactor: uint32(replicas)}
 	for j, e := range explicit {
 		if i, ok := optionIndex(string(e.Key.Data)); ok && optionSpecs[i].listed.Updatable {
 			if optionSpecs[i].isSparse() {

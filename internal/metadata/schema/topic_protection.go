@@ -18,13 +18,22 @@ func (k TopicConfigs) Protected() bool { return k.Get(noteProtected) != "" }
 // KeepsLessThan reports whether retention or compaction may delete messages that they spare under earlier options, as far as
 // a level knows.
 func (o *TopicOptions) KeepsLessThan(old *TopicOptions, partitions uint32, level Level) bool {
-	isLower := func(limit, was uint64) bool { return limit-1 < was-1 && limit != galgo.Never } // 0 means no limit too.
-	if level.Has(WholeProtection) && (o.Configs.CompactsMoreThan(old.Configs) || isLower(o.MaxTopicSize, galgo.Never) && o.Configs.isLower(ConfigSegmentBytes, old.Configs)) {
-		return true
+	if !level.Has(WholeProtection) {
+		return o.keepsLessUnsettled(old, partitions)
 	}
+	l, was := o.Limits(partitions, true), old.Limits(partitions, true)
+	size, oldSize := o.Expanded(partitions).topicSize, old.Expanded(partitions).topicSize
+	return l.Age < was.Age || size < oldSize || size != galgo.Never && o.Configs.isLower(ConfigSegmentBytes, old.Configs) ||
+		l.Any() && was.KeepUnread && !l.KeepUnread || old.Configs.IdleGroupsHold() && !o.Configs.IdleGroupsHold() ||
+		o.Configs.CompactsMoreThan(old.Configs)
+}
+
+// keepsLessUnsettled is the rule of Level6, which cannot change.
+func (o *TopicOptions) keepsLessUnsettled(old *TopicOptions, partitions uint32) bool {
+	isLower := func(limit, was uint64) bool { return limit-1 < was-1 && limit != galgo.Never } // 0 means no limit too.
 	age, size := o.careForUnread(partitions)
 	oldAge, oldSize := old.careForUnread(partitions)
-	return isLower(o.MessageExpiry, old.MessageExpiry) || isLower(o.MaxTopicSize, old.MaxTopicSize) ||
+	return isLower(o.expiry, old.expiry) || isLower(o.topicSize, old.topicSize) ||
 		o.Configs.Compacted() && !old.Configs.Compacted() || age < oldAge || size < oldSize ||
 		old.Configs.IdleGroupsHold() && !o.Configs.IdleGroupsHold()
 }
@@ -48,21 +57,21 @@ func (k TopicConfigs) isLower(name string, old TopicConfigs) bool {
 func (o *TopicOptions) careForUnread(partitions uint32) (age, size int) {
 	rank := func(limit uint64, byOption bool) int {
 		switch {
-		case limit == 0 || limit == galgo.Never || o.Configs.KeepsUnread(false):
+		case limit == 0 || limit == galgo.Never || o.Configs.keepsUnread(false):
 			return 2
-		case o.Configs.KeepsUnread(byOption):
+		case o.Configs.keepsUnread(byOption):
 			return 1
 		}
 		return 0
 	}
 	ageByOption, sizeByOption := o.LimitsByOption(partitions)
-	return rank(o.MessageExpiry, ageByOption), rank(o.MaxTopicSize, sizeByOption)
+	return rank(o.expiry, ageByOption), rank(o.topicSize, sizeByOption)
 }
 
 // DividesSize reports whether the partitions share a limit of the size, so that each keeps less if there are more.
 func (o *TopicOptions) DividesSize(partitions uint32) bool {
 	_, byOption := o.LimitsByOption(partitions)
-	return byOption && o.MaxTopicSize != 0 && o.MaxTopicSize != galgo.Never
+	return byOption && o.topicSize != 0 && o.topicSize != galgo.Never
 }
 
 func readProtected(o *TopicOptions) (galgo.Value, bool) {

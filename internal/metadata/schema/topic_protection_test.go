@@ -11,11 +11,11 @@ func TestProtectionNeedsItsLevelAndLeavesNoTrace(t *testing.T) {
 	if CheckOptionsLevel(block(true), Level5) == nil || CheckOptionsLevel(block(true), Level6) != nil {
 		t.Error("the option does not begin at level 6")
 	}
-	on, err := DefaultTopicOptions().UpdateAtLevel(block(true), Level6)
+	on, err := DefaultTopicOptions().UpdateAtLevel(block(true), Level6, 1)
 	if err != nil || on.Configs != "galgo.protected=true\n" {
 		t.Fatalf("%q, %v", on.Configs, err)
 	}
-	if off, err := on.UpdateAtLevel(block(false), Level6); err != nil || off != DefaultTopicOptions() {
+	if off, err := on.UpdateAtLevel(block(false), Level6, 1); err != nil || off != DefaultTopicOptions() {
 		t.Errorf("%+v, %v", off, err)
 	}
 }

@@ -72,16 +72,16 @@ func ifTiered(k TopicConfigs, _ Level) bool     { return k.Tiered() }
 
 // TopicSettings has all settings of a topic, in the order in which views list them. Callers must not modify it.
 var TopicSettings = completed(slices.Concat([]Setting{
-	{Option: galgo.OptionMessageExpiry, set: setMessageExpiry, get: func(o *TopicOptions) galgo.Value { return galgo.Uint64Value(o.MessageExpiry) },
+	{Option: galgo.OptionMessageExpiry, set: setMessageExpiry, get: func(o *TopicOptions) galgo.Value { return galgo.Uint64Value(o.expiry) },
 		Forms:  `a time with its unit, such as "7 days" or 12h, or never, or server_default`,
 		Config: ConfigRetentionMs, OfBroker: "log.retention.ms", ConfigSpec: long("-1", -1), Unit: UnitAge, Basic: true, applies: ifDeleting,
 		Effect: "the age at which segments are deleted"},
-	{Option: galgo.OptionMaxTopicSize, set: setMaxTopicSize, get: func(o *TopicOptions) galgo.Value { return galgo.Uint64Value(o.MaxTopicSize) },
+	{Option: galgo.OptionMaxTopicSize, set: setMaxTopicSize, get: func(o *TopicOptions) galgo.Value { return galgo.Uint64Value(o.topicSize) },
 		Forms:  `bytes or a size such as "10 GiB", at least segment_size, or unlimited, or server_default`,
 		Config: ConfigRetentionBytes, OfBroker: "log.retention.bytes", ConfigSpec: long("-1", math.MinInt64), Unit: UnitSize, applies: ifDeleting,
 		Effect: "the least that each partition keeps"},
-	{Config: ConfigKeepUnread, ConfigSpec: switchedOff, Foreign: true,
-		Effect: "whether retention keeps what a consumer or group with an offset has not read"},
+	{Config: ConfigKeepUnread, ConfigSpec: switchedOff, Foreign: true, Basic: true,
+		Effect: "whether retention waits for what a group, a queue or a consumer with an offset has not read"},
 	{Config: ConfigIdleGroupsHold, ConfigSpec: switchedOff, Foreign: true, applies: ifExplicit,
 		Effect: "whether a group that no Kafka client has created holds its unread messages however long it is idle"},
 	{Config: ConfigFollowDefaults, ConfigSpec: ConfigSpec{Kind: ConfigBoolean, Default: "true", OneOf: "true false"}, Foreign: true, applies: ifExplicit,

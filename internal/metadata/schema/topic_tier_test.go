@@ -19,7 +19,7 @@ func TestLocalRetentionValues(t *testing.T) {
 		"7 days": "7d", "10 gb, 36h": "36h,10GB", "1.5GiB": "1536MiB", "10G": "10GB", "90m": "90min", "0s": "0ms", "0B": "0B", "Unlimited": "unlimited",
 		"7": "", "10M": "", "1.5m": "", "1d,2d": "", "1d,": "", " ": "", "off,1d": "", "1us": "", "-1": "", "9EiB": "", "true": "",
 	} {
-		o, err := old.UpdateAtLevel(localRetention(text), Level5)
+		o, err := old.UpdateAtLevel(localRetention(text), Level5, 1)
 		if (err != nil) != (want == "") {
 			t.Errorf("%q: got %v, want %q", text, err, want)
 		}
@@ -30,7 +30,7 @@ func TestLocalRetentionValues(t *testing.T) {
 		if err != nil || again != o || !bytes.Equal(o.ShownExplicit(), localRetention(want)) {
 			t.Errorf("%q is stored as %q, shown as %q, and read back as %q, %v; want %s", text, o.Configs, o.ShownExplicit(), again.Configs, err, want)
 		}
-		if off, err := (Update{reset: []string{galgo.OptionLocalRetention}}).Apply(o, Level5); err != nil || off != DefaultTopicOptions() {
+		if off, err := (Update{reset: []string{galgo.OptionLocalRetention}}).Apply(o, Level5, 1); err != nil || off != DefaultTopicOptions() {
 			t.Errorf("%q leaves %q after a reset, %v", text, off.Configs, err)
 		}
 	}
@@ -50,9 +50,9 @@ func TestLocalRetentionExcludesCompaction(t *testing.T) {
 		}
 	}
 	refused(ParseTopicOptions(append(localRetention("1d"), compaction...), 1))
-	refused(compacted.UpdateAtLevel(localRetention("1d"), Level5))
-	refused(tiered.UpdateAtLevel(compaction, Level5))
-	if _, err := tiered.UpdateAtLevel(append(localRetention("off"), compaction...), Level5); err != nil {
+	refused(compacted.UpdateAtLevel(localRetention("1d"), Level5, 1))
+	refused(tiered.UpdateAtLevel(compaction, Level5, 1))
+	if _, err := tiered.UpdateAtLevel(append(localRetention("off"), compaction...), Level5, 1); err != nil {
 		t.Error(err)
 	}
 	tiered.Configs = tiered.Configs.with(noteFollows, "true")
@@ -61,7 +61,7 @@ func TestLocalRetentionExcludesCompaction(t *testing.T) {
 
 func TestLocalRetentionTakesASegmentAge(t *testing.T) {
 	tiered, _ := ParseTopicOptions(localRetention("1d"), 1)
-	o, err := tiered.UpdateAtLevel(textOptions("segment_age=1s"), Level5)
+	o, err := tiered.UpdateAtLevel(textOptions("segment_age=1s"), Level5, 1)
 	if err != nil || o.Configs.Get(ConfigSegmentMs) != "1000" {
 		t.Fatalf("got %q, %v", o.Configs, err)
 	}
@@ -69,7 +69,7 @@ func TestLocalRetentionTakesASegmentAge(t *testing.T) {
 		t.Errorf("read back as %q, %v", again.Configs, err)
 	}
 	for _, wrong := range []string{"compaction_min_lag=1s", "local_retention=off segment_age=1s"} {
-		if _, err := tiered.UpdateAtLevel(textOptions(wrong), Level5); err == nil {
+		if _, err := tiered.UpdateAtLevel(textOptions(wrong), Level5, 1); err == nil {
 			t.Errorf("%s is accepted", wrong)
 		}
 	}

@@ -23,10 +23,10 @@ func TestTheLastSpellingOfValidationWins(t *testing.T) {
 	} {
 		var err error
 		if old := o.Configs; IsConfigOption(step.name) {
-			o, err = o.UpdateAtLevel(rawBlock(step.name, galgo.StringValue(step.value)), Level5)
+			o, err = o.UpdateAtLevel(rawBlock(step.name, galgo.StringValue(step.value)), Level5, 1)
 		} else {
 			o.Configs = old.with(step.name, step.value)
-			o, err = o.Reconfigured(old, 1, false, false)
+			o, err = o.Reconfigured(o.Configs, old, 1, false, false)
 		}
 		got, shown := RecordParts[1].Validation(o.Configs), len(o.ShownExplicit()) > 0
 		if err != nil || got != step.want || o.Configs != step.stored || shown != (got != ValidationOff) || shown && !o.Configs.MayValidate() {
@@ -34,7 +34,7 @@ func TestTheLastSpellingOfValidationWins(t *testing.T) {
 		}
 	}
 	o.Configs = confluent + "=true\n" + redpanda + "=false\n"
-	if _, err := o.Reconfigured("", 1, false, false); err == nil {
+	if _, err := o.Reconfigured(o.Configs, "", 1, false, false); err == nil {
 		t.Errorf("%q is accepted", o.Configs)
 	}
 }

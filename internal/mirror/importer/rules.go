@@ -25,8 +25,7 @@ func rulesOf(mirrored *mirrors.Topic, t *metadata.Topic) *topicRules {
 // IsRepartitionTopic recognises the topics from which Kafka Streams deletes what it has processed, every 30 s. They have no
 // retention or compaction, so no other record can vanish from them (M8).
 func IsRepartitionTopic(name string, t *metadata.Topic) bool {
-	unlimited := func(limit uint64) bool { return limit == 0 || limit == galgo.Never }
-	if !unlimited(t.Options.MessageExpiry) || !unlimited(t.Options.MaxTopicSize) || t.Options.Configs.Compacted() {
+	if t.Options.Limits(t.Partitions, false).Any() || t.Options.Configs.Compacted() {
 		return false
 	}
 	if name = strings.ToLower(name); strings.HasSuffix(name, "-topic") { // of a join by a foreign key

@@ -85,12 +85,11 @@ func (o *topicOptions) add(isSet bool, key string, value galgo.Value) {
 // topicUpdateChange replaces all settings. It resolves "server default" to the default's value,
 // because the state machine would treat it as "unchanged".
 func topicUpdateChange(m *classic.UpdateTopicRequest) schema.Body {
-	defaults := schema.DefaultTopicOptions()
 	if m.MessageExpiry == galgo.ServerDefault {
-		m.MessageExpiry = defaults.MessageExpiry
+		m.MessageExpiry = galgo.Never
 	}
 	if m.MaxTopicSize == galgo.ServerDefault {
-		m.MaxTopicSize = defaults.MaxTopicSize
+		m.MaxTopicSize = galgo.Never
 	}
 	var o topicOptions
 	o.add(true, galgo.OptionCompressionAlgorithm, galgo.StringValue(m.Compression.String()))

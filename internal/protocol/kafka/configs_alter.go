@@ -83,7 +83,8 @@ func (a *configAlteration) run(r *request) apiError {
 func (a *configAlteration) apply(specs schema.ConfigSpecs, own map[string]string, inherited schema.TopicConfigs) apiError {
 	stored := maps.Clone(own)
 	if a.replaces {
-		clear(own)
+		// Kafka has no such config, so a tool that leaves it out has not decided to delete unread messages.
+		maps.DeleteFunc(own, func(name, _ string) bool { return name != schema.ConfigKeepUnread })
 	}
 	for _, edit := range a.edits {
 		if d := applyEdit(specs, own, stored, inherited, &edit); d.failed() {

@@ -47,8 +47,7 @@ func withNativeOptions(r *request, name string, configs []describedConfig) []des
 	if o.FixedPartitions {
 		put(galgo.OptionPartitionResizePolicy, galgo.ResizeFixed)
 	}
-	_, bySize := o.LimitsByOption(e.Topic.Partitions)
-	if bySize && o.MaxTopicSize < metadata.PartitionQuotaMin*uint64(e.Topic.Partitions) {
+	if o.Limits(e.Topic.Partitions, false).TopicBytes < metadata.PartitionQuotaMin*uint64(e.Topic.Partitions) {
 		put(schema.ConfigRetentionBytes, strconv.Itoa(metadata.PartitionQuotaMin))
 	}
 	return configs

@@ -23,10 +23,6 @@ func (d *Shard) Foresee(id vsr.GroupID, from, to partition.Retention, byKey bool
 		done(partition.Forecast{}, false)
 		return
 	}
-	if limits := d.retention.limits; limits != nil {
-		to.Unread, _ = limits.Unread(id, to.Now)
-		from.Unread = to.Unread
-	}
 	f, pass := g.machine.Foresee(from, to)
 	if !byKey || pass.Messages() == 0 {
 		done(f, true)

@@ -22,18 +22,25 @@ import (
 // queuedShard has a partition with a queue, and four messages in each segment. It is its own Limits.
 type queuedShard struct {
 	*Shard
-	t                *testing.T
-	exec             *manual
-	m                *partition.Machine
-	rule             partition.Retention
-	unread, revision uint64
-	notes            string
-	swappedAt        uint64 // the op that has replaced the first segment
+	t         *testing.T
+	exec      *manual
+	m         *partition.Machine
+	rule      partition.Retention
+	revision  uint64
+	notes     string
+	swappedAt uint64 // the op that has replaced the first segment
 }
 
-func (s *queuedShard) Revision() uint64                         { return 1 + s.revision }
-func (s *queuedShard) Unread(vsr.GroupID, uint64) (uint64, int) { return s.unread, 0 }
-func (s *queuedShard) Rule(vsr.GroupID) partition.Retention     { return s.rule }
+func (s *queuedShard) Revision() uint64                     { return 1 + s.revision }
+func (s *queuedShard) Rule(vsr.GroupID) partition.Retention { return s.rule }
+
+// groupAt is the only group of a topic, with the offset that it has committed.
+type groupAt uint64
+
+func (groupAt) Len() int { return 1 }
+func (g groupAt) All(yield func(partition.DeclaredGroup) bool) {
+	yield(partition.DeclaredGroup{Coordinated: true, Next: uint64(g)})
+}
 
 const pinsHour = 3600e6
 
@@ -170,12 +177,12 @@ func TestThinningKeepsPinsAndTheNewestMessages(t *testing.T) {
 
 func TestThinningWaitsForConsumersAndLeavesDenseSegments(t *testing.T) {
 	s := newQueuedShard(t, "abcdefghijklm", queue.Run{To: 3, State: queue.Dead})
-	s.rule, s.unread = partition.Retention{Expiry: pinsHour, HoldExpiry: true}, 9
+	s.rule = partition.Retention{Expiry: pinsHour, KeepUnread: true, Groups: groupAt(9)}
 	s.retainAfter(pinsHour)
 	s.want(0, 1, 2, 3, 8, 9, 10, 11, 12)
 	s.send("no")
 	s.scan(15)
-	s.unread = 0
+	s.rule.Groups = nil
 	s.retainAfter(pinsHour)
 	s.want(0, 1, 2, 3, 14)
 	s.send("p")

@@ -19,7 +19,7 @@ func (g *dataGroup) proposeRaise(now uint64) (proposed bool) {
 // raiseForConsumers raises a partition that an earlier release has written last, if its offsets would otherwise hold messages
 // for ever. It queues a request that has no op of its own.
 func (gs *groupSet) raiseForConsumers(g *dataGroup, r partition.Retention) {
-	if !r.HoldExpiry && !r.HoldBytes {
+	if !r.KeepUnread {
 		return
 	}
 	g.takeOver()

@@ -14,11 +14,8 @@ import (
 type Limits interface {
 	// Revision changes whenever the result of Rule may have changed.
 	Revision() uint64
-	// Rule returns the retention of a partition, without Unread.
+	// Rule returns the retention of a partition.
 	Rule(id vsr.GroupID) partition.Retention
-	// Unread returns partition.Retention.Unread at the given time, and the number of consumer
-	// groups that it has examined.
-	Unread(id vsr.GroupID, now uint64) (offset uint64, groups int)
 }
 
 // heldRecheckBytes is the number of new bytes after which a partition checks again whether its
@@ -107,7 +104,6 @@ func (rt *retention) visit(g *dataGroup, r partition.Retention) {
 	r.Aborted = rt.transactions.abortedMax()
 	rt.transactions.abortOrphans(g)
 	g.machine.Observe(r.Uptime)
-	rt.findUnread(g, &r)
 	g.limits.awaitsScans = g.machine.AwaitScans(r)
 	g.machine.MeasureHeld(r)
 	rt.ckpt.noteDropped(g) // A start or an abandoned transfer may have left such files.
@@ -121,26 +117,24 @@ func (rt *retention) visit(g *dataGroup, r partition.Retention) {
 
 // Consumers lists the consumers of a partition, as partition.Machine.Consumers does. It returns
 // false if this shard does not have the group, or if the group may not be read now.
-func (d *Shard) Consumers(id vsr.GroupID, r partition.Retention, others []partition.Consumer) ([]partition.Consumer, bool) {
+func (d *Shard) Consumers(id vsr.GroupID, r partition.Retention) ([]partition.Consumer, bool) {
 	g := d.groups.byID[id]
 	if g == nil || !g.readable() {
 		return nil, false
 	}
-	d.retention.findUnread(g, &r)
 	g.machine.MeasureHeld(r)
-	return g.machine.Consumers(r, others), true
+	return g.machine.Consumers(r), true
 }
 
-// findUnread sets r.Unread, but only if there are segments that consumers could keep from deletion.
-// It returns the number of consumer groups that it has examined.
-func (rt *retention) findUnread(g *dataGroup, r *partition.Retention) (groups int) {
-	if rt.limits != nil && g.machine.HasOverdue(*r) {
-		r.Unread, groups = rt.limits.Unread(g.spec.ID, r.Now)
+// recheckPause returns the bytes by which the groups of a topic delay the next check of its size limit.
+func recheckPause(r *partition.Retention) uint64 {
+	if !r.KeepUnread || r.Groups == nil {
+		return 0
 	}
-	return groups
+	return uint64(max(r.Groups.Len()-fewGroups, 0)) * recheckBytesPerGroup
 }
 
-// limitsOf returns the rule of a group, without Unread.
+// limitsOf returns the cached rule of a group.
 func (rt *retention) limitsOf(g *dataGroup) *partition.Retention {
 	if l := rt.limits; l != nil && g.limits.revision != l.Revision() {
 		g.limits.revision, g.limits.rule = l.Revision(), l.Rule(g.spec.ID)
@@ -157,7 +151,7 @@ func (rt *retention) enforceLimits(g *dataGroup) {
 		return
 	}
 	r := rt.limits.Rule(g.spec.ID)
-	pause := uint64(max(rt.findUnread(g, &r)-fewGroups, 0)) * recheckBytesPerGroup
+	pause := recheckPause(&r)
 	g.limits.awaitsScans = g.machine.AwaitScans(r)
 	g.machine.MeasureHeld(r)
 	r.Expiry, r.RollAge = 0, 0 // limits by age are left to the pass, which knows which clock to trust
@@ -181,12 +175,10 @@ func (rt *retention) followScans(g *dataGroup) {
 	}
 }
 
-// currentRule returns the whole rule of a group, with the present uptime.
+// currentRule returns the rule of a group with the present uptime.
 func (rt *retention) currentRule(g *dataGroup) partition.Retention {
 	g.limits.revision = 0
-	r := *rt.limitsOf(g)
-	rt.findUnread(g, &r)
-	return r
+	return *rt.limitsOf(g)
 }
 
 func (rt *retention) mayRetain(g *dataGroup) bool {

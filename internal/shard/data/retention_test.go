@@ -140,23 +140,27 @@ func TestStoreFromBeforeAPurgeIsRefused(t *testing.T) {
 type crowdedTopic struct{ searches *int }
 
 func (crowdedTopic) Revision() uint64 { return 1 }
-func (crowdedTopic) Rule(vsr.GroupID) partition.Retention {
-	return partition.Retention{Bytes: 256 << 10, HoldBytes: true}
+func (c crowdedTopic) Rule(vsr.GroupID) partition.Retention {
+	return partition.Retention{Bytes: 256 << 10, KeepUnread: true, Groups: c}
 }
-func (c crowdedTopic) Unread(vsr.GroupID, uint64) (uint64, int) { *c.searches++; return 1, 100_000 }
+func (crowdedTopic) Len() int { return 100_000 }
+func (c crowdedTopic) All(yield func(partition.DeclaredGroup) bool) {
+	*c.searches++
+	yield(partition.DeclaredGroup{Coordinated: true, Next: 1})
+}
 
 func TestManyGroupsAreRarelySearched(t *testing.T) {
 	searches := 0
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) { c.Limits = crowdedTopic{&searches} })
 	d.Create(spec(1))
-	for want, batches := range []int{10, 200} { // below the limit, and held far above it
+	for checks, batches := range []int{10, 200} { // below the limit, and held far above it
 		for range batches {
 			stored(t, d, exec, 1, 10<<10)
 		}
-		if searches != want {
+		if want := 2 * checks; searches != want { // A check measures what is held, and then what may go.
 			t.Errorf("%d searches, want %d", searches, want)
 		}
-		d.Retain(func(vsr.GroupID) partition.Retention { return partition.Retention{Bytes: 1 << 30, HoldBytes: true} })
+		d.Retain(func(vsr.GroupID) partition.Retention { return partition.Retention{Bytes: 1 << 30, KeepUnread: true} })
 	}
 }
 

@@ -131,6 +131,9 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	case schema.OperationRaiseLevel:
 		// A node of a newer release may forward a feature level that this release cannot apply.
 		_, err := metadata.DecodeRaiseLevel(req.Body)
+		if err == nil && m.cfg.DeletesUnread {
+			req.Body = metadata.WithoutKeepingUnread(req.Operation, req.Body)
+		}
 		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), err != nil
 	case schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart, schema.OperationCompleteGroupRevocation:
 		return req, metadata.Response{}, false
@@ -142,6 +145,9 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	body, ok := metadata.AdmitReplication(op, body, view.ReplicaRules(m.cfg.CountNodes(), m.cfg.MinReplicas))
 	if !ok {
 		return req, statusOf(req.Operation, galgo.CodeInvalidReplicationFactor), true
+	}
+	if m.cfg.DeletesUnread {
+		body = metadata.WithoutKeepingUnread(op, body)
 	}
 	reply, final := responseOf(view.CheckRequest(req.Client, req.Session, req.Request, req.RequestSum), req.Operation)
 	if op == schema.OperationJoinConsumerGroup && !final && m.cfg.Busy != nil {

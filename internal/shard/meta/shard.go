@@ -61,6 +61,8 @@ type Config struct {
 	// LevelServed is the feature level below which the shard takes no request but the raise.
 	LevelServed schema.Level
 	MinReplicas int // see schema.ReplicaRules.Floor
+	// DeletesUnread is the opposite of data_maintenance.messages.keep_unread; see metadata.WithoutKeepingUnread.
+	DeletesUnread bool
 	// Single says that the node is going to serve without links, which the metadata of a cluster does not allow.
 	Single bool
 	// FirstOffset returns where a partition begins for a new group, or metadata.UnknownStart. It may be nil.

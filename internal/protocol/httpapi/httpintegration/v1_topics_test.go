@@ -12,7 +12,7 @@ import (
 func TestRetentionAndOptionsAreChanged(t *testing.T) {
 	n := start(t)
 	n.Do("GET /v1/topics", "").Want(200, `"retention":{"message_expiry":"unlimited","max_topic_size":"unlimited","compaction":false}`)
-	n.Do("POST "+topic+"/options", `{"options":{"message_expiry":"7 days","max_topic_size":"2 GiB"}}`).Want(204)
+	n.Do("POST "+topic+"/options", `{"options":{"message_expiry":"7 days","max_topic_size":"2 GiB","keep.unread":"true"}}`).Want(204)
 	n.Do("POST "+topic+"/options", `{"options":{"compaction":"true"}}`).Want(204)
 	n.Do("GET /v1/topics", "").Want(200, `"retention":{"message_expiry":"7d","max_topic_size":"2 GiB","compaction":true,"keeps_unread":true}`)
 	n.Do("POST "+topic+"/options", `{"options":{"message_expiry":"unlimited"}}`).Want(204)

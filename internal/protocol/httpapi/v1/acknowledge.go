@@ -3,6 +3,7 @@ package v1
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -10,7 +11,7 @@ import (
 
 	"galgo"
 	"galgo/internal/api/adminapi"
-	"galgo/internal/api/when"
+	"galgo/internal/api/units"
 	"galgo/internal/broker"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/dispatch"
@@ -40,19 +41,20 @@ type ackOutcome struct {
 	Outcome   string `json:"outcome"`
 }
 
-// durationOf reads a time such as 500ms, 1h30m or 2d, or a number of seconds.
+// parseDuration reads a time such as 500ms, 1h30m or 2d, or a number of seconds.
+func parseDuration(text string) (time.Duration, error) {
+	if strings.Trim(text, "0123456789.") == "" {
+		text += "s"
+	}
+	return units.ParseDuration(text)
+}
+
+// durationOf is parseDuration for a field with bounds.
 func durationOf(r *request, field, text string, least, most time.Duration) time.Duration {
-	d, err := time.ParseDuration(text)
-	if err != nil && strings.Trim(text, "0123456789.") == "" {
-		d, err = time.ParseDuration(text + "s")
-	}
-	ok := err == nil
-	if !ok && !strings.Contains(strings.ToLower(text), "ago") {
-		d, ok = when.ParseAge(text)
-	}
-	if err := when.CheckUnits(text); err != nil {
+	d, err := parseDuration(text)
+	if errors.Is(err, units.ErrCapitalM) {
 		r.refuse(field, "%s is %.40q: %v", field, text, err)
-	} else if !ok || d < least || d > most {
+	} else if err != nil || d < least || d > most {
 		r.refuse(field, "%s is %.40q, want a time such as 30s or 1h30m, from %v to %gh", field, text, least, most.Hours())
 	}
 	return d

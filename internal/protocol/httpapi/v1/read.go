@@ -32,11 +32,8 @@ func (r *request) wait() time.Duration {
 	if !given {
 		return 0
 	}
-	d, err := time.ParseDuration(text)
-	if err != nil {
-		d, err = time.ParseDuration(text + "s")
-	}
-	if err != nil || d < 0 || d > waitMax {
+	d, err := parseDuration(text)
+	if err != nil || d > waitMax {
 		r.refuse("wait", "wait is %q, want a time such as 500ms or 30s, at most %gs", text, waitMax.Seconds())
 	}
 	return d

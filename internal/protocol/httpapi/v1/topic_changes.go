@@ -26,7 +26,11 @@ func (o sentOptions) entries() (entries []galgo.Header, _ error) {
 		if value == "" {
 			return nil, httpapi.Invalid("options", "option %.60q has no value", key)
 		}
-		entries = append(entries, galgo.Header{Key: galgo.StringValue(key), Value: galgo.StringValue(value)})
+		plain, err := schema.PlainOption(key, value)
+		if err != nil {
+			return nil, invalidOptions(err)
+		}
+		entries = append(entries, galgo.Header{Key: galgo.StringValue(key), Value: plain})
 	}
 	return entries, nil
 }
@@ -57,6 +61,9 @@ func createTopic(r *request) error {
 	}
 	entries, configs := cutConfigs(entries)
 	entries = schema.WithSharedKeyHash(entries)
+	if len(configs) == 0 && r.Conn.View().Level().Has(schema.OneRetention) {
+		entries = schema.WithoutKeepUnread(entries)
+	}
 	options, err := codec.NewOptions(schema.WithFittingSegments(entries))
 	if err == nil {
 		err = schema.CheckOptionsLevel(options, r.Conn.View().Level())
@@ -71,7 +78,8 @@ func createTopic(r *request) error {
 	if err != nil {
 		return invalidOptions(err)
 	}
-	if len(configs) > 0 {
+	if len(configs) > 0 { // A declaration takes any limit of size, so segment.bytes can stay as large as it may ask.
+		options, _ = codec.NewOptions(entries) // They have just been encoded.
 		return r.declareTopic(in.Name, adminapi.TopicDeclaration{Configs: configs, Options: options, Partitions: int32(in.Partitions), Factor: -1})
 	}
 	return r.create("topic", in.Name, schema.OperationCreateTopic, schema.CreateTopicRequest{

@@ -2,17 +2,15 @@ package v1
 
 import (
 	"errors"
-	"fmt"
 	"math"
 	"net/http"
-	"slices"
 
 	"galgo"
 	"galgo/internal/api/adminapi"
+	"galgo/internal/api/units"
 	"galgo/internal/broker"
 	"galgo/internal/broker/topics"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 )
 
 type topic struct {
@@ -56,15 +54,20 @@ func rateOf(q *broker.Query, t *metadata.Topic) *rate {
 
 // retention has the options that decide how long messages stay.
 type retention struct {
-	Expiry      string `json:"message_expiry"`
-	Size        string `json:"max_topic_size"`
-	Compaction  bool   `json:"compaction"`
-	KeepsUnread bool   `json:"keeps_unread,omitempty"`
+	Expiry        string `json:"message_expiry"`
+	Size          string `json:"max_topic_size"`
+	PartitionSize string `json:"retention.bytes,omitempty"` // Size has only the sum then.
+	Compaction    bool   `json:"compaction"`
+	KeepsUnread   bool   `json:"keeps_unread,omitempty"`
 }
 
 func retentionOf(q *broker.Query, t *metadata.Topic) retention {
-	o := &t.Options
-	return retention{limitText(o.MessageExpiry, timeUnits), limitText(o.MaxTopicSize, sizeUnits), o.Configs.Compacted(), topics.KeepsUnread(&q.Options().Topics, t)}
+	l := t.Options.Limits(t.Partitions, q.Options().Topics.KeepUnread)
+	r := retention{Expiry: units.ShortAge(l.Age), Size: units.ShortSize(l.TopicBytes), Compaction: t.Options.Configs.Compacted(), KeepsUnread: l.Any() && l.KeepUnread}
+	if l.PartitionBytes != galgo.Never {
+		r.Size, r.PartitionSize = units.ShortSize(metadata.TopicInfo(t).MaxTopicSize), units.ShortSize(l.PartitionBytes)
+	}
+	return r
 }
 
 type topicPartition struct {
@@ -127,9 +130,9 @@ func getTopic(r *request) error {
 	}
 	t := topicRow(q, e)
 	if q.May(metadata.RuleDescribeConfigs, e) {
-		t.Options, err = optionsOf(e.Topic)
-		t.TopicRetention, t.Changeable = q.Retention(e.Topic), changeableOptions()
 		t.Description = topics.RulesOf(r.Conn).Resolve(e.Topic).Describe()
+		t.Options, err = optionsOf(e.Topic, t.Settings)
+		t.TopicRetention, t.Changeable = q.Retention(e.Topic), changeableOptions()
 	}
 	if err != nil {
 		return err
@@ -154,42 +157,10 @@ func getTopic(r *request) error {
 }
 
 // optionsOf returns the options in a form that creates an identical topic.
-func optionsOf(t *metadata.Topic) (map[string]string, error) {
+func optionsOf(t *metadata.Topic, settings []adminapi.TopicSetting) (map[string]string, error) {
 	info := metadata.TopicInfo(t)
 	info.AddDurabilityOptions()
 	derived, err := info.DerivedOptions.Entries()
 	explicit, also := info.Options.Entries()
-	all := map[string]string{}
-	for _, o := range append(derived, explicit...) {
-		key := o.Key.String()
-		all[key] = o.Value.String()
-		if schema.IsCompactionOption(key) && o.Value.Kind == galgo.KindUint64 {
-			µs, _ := o.Value.Uint64() // The state machine has encoded it.
-			all[key] = limitText(µs, timeUnits)
-		}
-	}
-	if !t.Options.Explicit(galgo.OptionEnforceFsync) {
-		delete(all, galgo.OptionEnforceFsync) // an explicit false would turn syncs off
-	}
-	all[galgo.OptionMessageExpiry] = limitText(info.MessageExpiry, timeUnits)
-	all[galgo.OptionMaxTopicSize] = limitText(info.MaxTopicSize, sizeUnits)
-	return all, errors.Join(err, also)
-}
-
-type unit struct {
-	size uint64
-	name string
-}
-
-var (
-	timeUnits = []unit{{86400e6, "d"}, {3600e6, "h"}, {60e6, "m"}, {1e6, "s"}, {1, "us"}}
-	sizeUnits = []unit{{1 << 30, " GiB"}, {1 << 20, " MiB"}, {1, " B"}}
-)
-
-func limitText(n uint64, units []unit) string {
-	if n == galgo.Never {
-		return "unlimited"
-	}
-	u := units[slices.IndexFunc(units, func(u unit) bool { return n%u.size == 0 })]
-	return fmt.Sprint(n/u.size, u.name)
+	return topics.CreationOptions(explicit, derived, info.MessageExpiry, info.MaxTopicSize, settings), errors.Join(err, also)
 }

@@ -68,7 +68,7 @@ func TestARejectedRecordExpiresWithItsTopic(t *testing.T) {
 		return info
 	}
 	w.is([]any{describe().Settings.DeadLetterAgeMillis, describe().Counts.Dead}, "[0 1]")
-	_, err := kadm.NewClient(w.Kafka()).AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: new("1000")}}, crewTopic)
+	_, err := kadm.NewClient(w.Kafka()).AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: new("1000")}, {Name: "keep.unread", Value: new("false")}}, crewTopic)
 	w.ok(err)
 	w.is(describe().Settings.DeadLetterAgeMillis, "1000")
 	w.until("the dead letter is discarded", func() bool { return describe().Counts.Dead == 0 })
