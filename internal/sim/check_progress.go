@@ -43,7 +43,7 @@ func (w *world) awaitUnderLoad(waitsFor func() string) bool {
 			return true
 		}
 		// A repair stops following the primary at a prepare that has overtaken another, and must read all later ones from its source.
-		if w.excused(excuseOrder, w.now-began > strictTimeout) {
+		if w.excused(excuseOrder, w.now-began > strictTimeout && w.net.reordersPrepares()) {
 			w.net.keepPreparesInOrder()
 		}
 		if w.now-began >= progressTimeout {

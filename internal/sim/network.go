@@ -111,6 +111,9 @@ func (t *network) send(from *node, m *membership.Frame, frame []byte) {
 	}
 }
 
+// reordersPrepares reports whether keepPreparesInOrder would change anything. A single node has no links.
+func (t *network) reordersPrepares() bool { return len(t.w.nodes) > 1 && t.lastPrepare == nil }
+
 // keepPreparesInOrder makes each link deliver prepares in order from now on, as a real connection does.
 func (t *network) keepPreparesInOrder() {
 	if t.lastPrepare == nil {

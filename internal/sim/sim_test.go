@@ -59,6 +59,7 @@ var aims = []aim{
 	{"^Inheritances", "replace", 2, nil},
 	{"^ForgedMoves", "grow,decay", 4, nil},
 	{"^AbortedRestored", "transactions,restore", 1, nil},
+	{"^StrictRefused", "power", 1, func(p *plan) bool { return p.work.memory > 0 && p.work.sharedApps > 0 }},
 	{"^GroupsBatched", "crash", 1, nil},
 	{"^Rebalance", "rebalance,crash", 3, nil},
 	{"^Schema", "schemas,restore", 1, nil},

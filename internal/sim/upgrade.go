@@ -62,6 +62,7 @@ type upgrader struct {
 
 	begun   bool
 	crashes int
+	loadDue bool // the level is served, and the event that begins the load of all features has not run yet
 	// oldHeads has the highest op of each group that a process of the earlier release has had.
 	oldHeads map[vsr.GroupID]vsr.Op
 }
@@ -237,6 +238,9 @@ func (u *upgrader) waitsFor() string {
 	if level := w.level(); !level.IsServed() || level < schema.LevelKnown && !w.plan.cluster.stays {
 		return fmt.Sprintf("the cluster is at level %d", level)
 	}
+	if u.loadDue {
+		return "the load of all features has not begun"
+	}
 	return ""
 }
 
@@ -280,5 +284,9 @@ func (u *upgrader) raised(before schema.Level) {
 	}
 	w.cover.OldClustersRaised++
 	w.plan.steps += w.steps
-	w.after(0, w.beginFeatures)
+	u.loadDue = true
+	w.after(0, func() {
+		u.loadDue = false
+		w.beginFeatures()
+	})
 }
