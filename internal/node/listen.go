@@ -7,7 +7,6 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -20,7 +19,11 @@ import (
 
 // CheckAddresses returns an error if the server could not bind an address that it needs. It lets no client connect.
 func CheckAddresses(c *config.Config) error {
-	for _, l := range c.Listeners() {
+	firstKafka := config.Listener{Setting: "kafka.address", Network: "tcp", Address: c.Listen().Kafka, Optional: c.KafkaOptional()}
+	for _, l := range append(c.Listeners(), firstKafka) {
+		if l.Optional || l.Address == "" {
+			continue
+		}
 		err := bind.Once(l.Network, l.Address)
 		if err != nil {
 			return errCannotBind(l.Setting, err)
@@ -29,16 +32,12 @@ func CheckAddresses(c *config.Config) error {
 	return nil
 }
 
-// errCannotBind refuses the start, because the clients of this server would otherwise reach the other program.
 func errCannotBind(setting string, err error) error {
-	other, remedy := "server", ""
-	switch section, _ := strings.CutSuffix(setting, ".address"); section {
-	case "schemas":
-		other, remedy = "schema registry", " Stop it, or set "+setting+" to a free address, or to off"
-	case "http", "kafka", "quic", "websocket":
-		remedy = " Stop it, or set " + setting + " to a free address, or " + section + ".enabled=false"
+	other := "server"
+	if setting == "schemas.address" {
+		other = "schema registry"
 	}
-	return fmt.Errorf("%s: %w; is another %s running?%s", setting, err, other, remedy)
+	return fmt.Errorf("%s: %w; is another %s running?", setting, err, other)
 }
 
 // listen opens all listeners for clients, or none.
