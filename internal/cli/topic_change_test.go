@@ -176,6 +176,30 @@ func TestProtectionCoversAllThatKeepsLess(t *testing.T) {
 	must(t, environ, "schema delete shop.t-value --permanent")
 }
 
+func TestASizeKeepsLessUnderEitherName(t *testing.T) {
+	t.Parallel()
+	environ := live(t, 1)
+	for i, c := range []struct {
+		created, change string
+		keepsLess       bool
+	}{
+		{"-m 64MiB", "--set retention.bytes=8MiB", true},
+		{"-m 64MiB", "--set retention.bytes=32MiB", false},
+		{"-m 64MiB", "--partitions 3", true},
+		{"--set retention.bytes=32MiB", "--set retention.bytes=8MiB", true},
+		{"--set retention.bytes=1000", "--set retention.bytes=999", true},
+		{"--set retention.bytes=32MiB", "-m 70MiB", true},
+		{"--set retention.bytes=32MiB", "-m 128MiB", false},
+		{"--set retention.bytes=32MiB", "--partitions 3", false},
+	} {
+		must(t, environ, fmt.Sprintf("topic create shop.t%d --partitions 2 --set protected=true %s", i, c.created))
+		r := run(strings.Fields(fmt.Sprintf("topic update shop.t%d %s", i, c.change)), environ, "")
+		if refused := strings.Contains(r.stderr, "protected=false"); refused != c.keepsLess || refused == (r.status == 0) {
+			t.Errorf("%s, then %s: exit %d, %q, want a refusal: %v", c.created, c.change, r.status, r.stderr, c.keepsLess)
+		}
+	}
+}
+
 func TestATombstoneThatDeletesNothingIsRefused(t *testing.T) {
 	t.Parallel()
 	environ := withKeyedTopic(t, "")

@@ -191,9 +191,9 @@ func topicRetention(t *metadata.Topic, hold bool) (r partition.Retention) {
 	case l.PartitionBytes != galgo.Never:
 		r.Bytes, r.Keep = max(l.PartitionBytes, 1), l.PartitionBytes
 	case l.TopicBytes != galgo.Never:
-		r.Bytes = max(l.TopicBytes/uint64(t.Partitions), quotaMin)
 		// Deleting an oversized segment must not remove most of the quota.
-		r.Keep = r.Bytes / 4 * 3
+		share, kept := l.PartitionSize(t.Partitions)
+		r.Bytes, r.Keep = max(share, quotaMin), max(kept, quotaMin/4*3)
 		r.RollBytes = min(r.RollBytes, r.Bytes/segmentsPerQuota)
 	}
 	if r.RollBytes >= o.SegmentSize {

@@ -19,7 +19,8 @@ func (s *state) isProtected(t *Topic) bool {
 // KeepsLess reports whether retention or compaction may delete messages after a change that they spare before it. Protection
 // refuses those changes, and only they need a forecast.
 func (v *View) KeepsLess(a *TopicAlteration) bool {
-	return a.To.KeepsLessThan(&a.From, a.Partitions, schema.LevelKnown) || a.Added > 0 && a.Partitions > 0 && a.To.DividesSize(a.Partitions+a.Added)
+	to := a.To.Resized(a.Partitions+a.Added, a.Partitions)
+	return to.KeepsLessThan(&a.From, a.Partitions, schema.LevelKnown) || a.Added > 0 && a.Partitions > 0 && to.DividesSize(a.Partitions)
 }
 
 // BreaksProtection reports whether a change would get around the protection of a topic: a short retention is the usual way

@@ -75,6 +75,21 @@ test('one switch keeps unread messages, and turning it off says what goes', asyn
   assert.equal((await topic.ask('GET')).message_count, 100);
 });
 
+test('a new topic keeps unread messages if its switch is on, also while it has no limit', async (t) => {
+  const tab = await visit(t, '#/topics');
+  await tab.click('New topic');
+  await tab.field('Name').fill('born.keeping');
+  await tab.field('Compaction').selectOption('true');
+  await tab.field('Keep unread messages').check();
+  await tab.click('Create');
+  await tab.follow('Details');
+  await tab.click('Change…');
+  assert.ok(await tab.field('Keep unread messages').isChecked());
+  await tab.field('Keep messages for').fill('1 day');
+  await tab.click('Save');
+  await tab.sees('retention: 1 d, keeps unread, compacted');
+});
+
 test('the end of compaction wakes no limit that the dialog has not shown', async (t) => {
   const { topic, tab } = await openSettings(t, 'woken', { 'cleanup.policy': 'compact', 'retention.ms': '1' });
   assert.equal(await tab.field('Keep messages for').inputValue(), '');

@@ -7,7 +7,7 @@ const { node, visit } = await suite();
 
 test('topics are sorted by size and rate, found by their full name, and show their retention', async (t) => {
   const busy = await node.topic('sorted', 'busy');
-  const large = await node.topic('sorted', 'large', 1, { message_expiry: '7 days' });
+  const large = await node.topic('sorted', 'large', 1, { message_expiry: '7 days', 'keep.unread': 'true' });
   await node.topic('sorted', 'idle');
   await large.send([{ text: 'x'.repeat(500_000) }]);
   const tab = await visit(t, '#/streams/sorted');
@@ -35,9 +35,10 @@ test('retention is changed and partitions are added, also by the commands that a
   await tab.sees('retention.ms', tab.dialog.getByRole('alert'));
   await tab.field('Keep messages for').fill('2 hours');
   await tab.field('Keep at most').fill('10 GiB');
+  await tab.field('Keep unread messages').check();
   await tab.click('Save');
   await tab.sees('retention: 2 h or 10 GiB, keeps unread');
-  await tab.sees('retention.ms 2 hours (deletes unread messages too) max_topic_size 10 GiB (of the whole topic; keeps unread messages)');
+  await tab.sees('retention.ms 2 hours (keeps unread messages) max_topic_size 10 GiB (of the whole topic; keeps unread messages)');
 
   await tab.click('Add partitions…');
   await tab.field('Partitions to add').fill('2');

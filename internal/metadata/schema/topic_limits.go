@@ -29,6 +29,15 @@ type Limits struct {
 // Any reports whether a limit is set.
 func (l Limits) Any() bool { return min(l.Age, l.TopicBytes, l.PartitionBytes) != galgo.Never }
 
+// PartitionSize returns the bytes above which a partition is trimmed, and the least that it keeps. Both may be galgo.Never.
+func (l Limits) PartitionSize(partitions uint32) (above, kept uint64) {
+	if l.TopicBytes == galgo.Never {
+		return l.PartitionBytes, l.PartitionBytes
+	}
+	share := l.TopicBytes / uint64(max(partitions, 1))
+	return share, share / 4 * 3
+}
+
 // Limits is the one way to read the retention of a topic. optionsKeep matters only until the options are Settled: it says
 // whether a limit that was set under Iggy's name keeps unread messages.
 func (o *TopicOptions) Limits(partitions uint32, optionsKeep bool) Limits {

@@ -29,7 +29,12 @@ export const compactions = [
   ['true', 'Keep only the last message of each key'],
 ];
 
-const hashes = Object.entries({ '': "Kafka's, as its Java client", librdkafka: "librdkafka's, as confluent-kafka", iggy: "Iggy's", custom: 'A partitioner of your own' });
+const hashes = Object.entries({
+  '': "Kafka's, as its Java client",
+  librdkafka: "librdkafka's, as confluent-kafka",
+  iggy: "Iggy's",
+  custom: 'A partitioner of your own',
+});
 
 /** Without a stream it asks for a full name. */
 export function NewTopic({ stream }) {

@@ -54,7 +54,7 @@ export function ChangeSettings({ topic }) {
     age: inEffect('message_expiry', 'retention.ms'),
     size: inEffect(sizeName),
     compaction: topic.retention.compaction ? 'true' : '',
-    keepUnread: inEffect('keep.unread') === 'true',
+    keepUnread: all.some(({ name, value }) => name === 'keep.unread' && value === 'true'),
     isProtected: Boolean(topic.protected),
   };
   const own = Object.fromEntries(others.map(({ name, value, origin }) => [name, origin === 'topic' ? value : '']));
