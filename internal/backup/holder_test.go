@@ -36,7 +36,17 @@ var someState = remoteState{
 	statePresent,
 	partition.Manifest{Generation: 1, Next: 3, Time: 4, Segments: []partition.SegmentInfo{{Base: 5, Last: 6, Size: 7, Edition: 8, Removed: 9, Sealed: true}}},
 	2, []partition.ConsumerOffset{{Kind: 2, Key: 10, Offset: 11}},
-	partition.TransactionState{Decided: 12, Aborted: partition.Ranges{{From: 1, To: 2}}},
+	partition.TransactionState{Decided: 12, Aborted: partition.Ranges{{From: 1, To: 2}}}, 0,
+}
+
+func TestAThinnedStateBeginsWithItsOffset(t *testing.T) {
+	s := someState
+	s.thinned = 3
+	encoded := s.append(nil)
+	got, err := decodeStates(encoded)
+	if err != nil || len(got) != 1 || got[0].thinned != 3 || string(encoded) != "\x04\x03\x00\x00\x00\x00\x00\x00\x00"+string(someState.append(nil)) {
+		t.Errorf("%x decodes to %+v, %v", encoded, got, err)
+	}
 }
 
 func TestGoldenMessages(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"galgo/internal/backup/archive"
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -70,6 +71,9 @@ func newPlan(s *snapshot, from base, packSize int) *plan {
 		}
 		part := partitionOf(group, described.ID, state)
 		part.Queues = s.queues[group]
+		if s.view.Level().Has(schema.RestoredLosses) {
+			part.Thinned = state.Thinned
+		}
 		if s.time.IsZero() && known && earlier.Generation == state.Generation {
 			part.Queues = earlier.Queues // The cut may lack the partition, and then takes it from this index.
 		}

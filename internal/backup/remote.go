@@ -118,7 +118,7 @@ func (c cutter) remoteExport(ctx context.Context, source membership.NodeID, toke
 		return nil
 	}
 	x := partition.NewRemoteExport(s.manifest, s.first, s.offsets, read)
-	x.Transactions = s.transactions
+	x.Transactions, x.Thinned = s.transactions, s.thinned
 	return x
 }
 
@@ -186,7 +186,7 @@ func (h *Holder) serveStates(req stateRequest) (response []byte) {
 	for i := 0; i < len(states) && len(response) < responseBytes; i++ {
 		s := remoteState{status: stateMissing}
 		if x := states[i]; x != nil {
-			s = remoteState{statePresent, x.Manifest, x.First, x.Offsets, x.Transactions}
+			s = remoteState{statePresent, x.Manifest, x.First, x.Offsets, x.Transactions, x.Thinned}
 		} else if pending[i] {
 			s.status = statePending
 		}

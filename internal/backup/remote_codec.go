@@ -64,11 +64,13 @@ const (
 	statePending
 	statePresent
 	stateWithUploads // only as it is encoded
+	stateThinned     // likewise
 )
 
 // remoteState is what a backup needs of a partition.Export, without the batches.
 //
 //	size  field
+//	   9  thinned   from level 7, only if it is not 0: a byte 4, and the offset as u64
 //	   1  status    0 the node cannot give it; 1 the replica has yet to reach its mark; 2 the state follows; 3 with uploads
 //	  32  counters  purge generation, first offset, next offset, time of the last batch: u64 each
 //	   4  segments  count
@@ -84,6 +86,7 @@ type remoteState struct {
 	offsets  []partition.ConsumerOffset
 
 	transactions partition.TransactionState
+	thinned      uint64
 }
 
 const (
@@ -101,6 +104,9 @@ func appendAll(b []byte, numbers ...uint64) []byte {
 }
 
 func (s *remoteState) append(b []byte) []byte {
+	if s.thinned > 0 {
+		b = le.AppendUint64(append(b, stateThinned), s.thinned)
+	}
 	b = append(b, s.status)
 	if s.status != statePresent {
 		return b
@@ -131,8 +137,11 @@ func (s *remoteState) append(b []byte) []byte {
 
 func decodeStates(b []byte) (all []remoteState, _ error) {
 	for len(b) > 0 {
-		s := remoteState{status: b[0]}
-		b = b[1:]
+		var s remoteState
+		if b[0] == stateThinned && len(b) > 9 && le.Uint64(b[1:]) > 0 {
+			s.thinned, b = le.Uint64(b[1:]), b[9:]
+		}
+		s.status, b = b[0], b[1:]
 		ok := s.status < statePresent
 		if s.status == statePresent || s.status == stateWithUploads {
 			b, ok = s.cut(b)
@@ -141,7 +150,7 @@ func decodeStates(b []byte) (all []remoteState, _ error) {
 			s.status = statePresent
 			b, ok = s.cutUploads(b)
 		}
-		if !ok || len(all) == groupsAtOnce {
+		if !ok || len(all) == groupsAtOnce || s.thinned > s.manifest.Next {
 			return nil, errMalformed
 		}
 		all = append(all, s)

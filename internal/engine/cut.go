@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/shard/data"
@@ -74,13 +75,24 @@ func (c Cutter) MarkedMetadata(done func(view *metadata.View, pending bool)) {
 // Marked implements backup.Replicas.
 func (c Cutter) Marked(groups []uint64, done func(states []*partition.Export, pending []bool)) {
 	states, pending := make([]*partition.Export, len(groups)), make([]bool, len(groups))
-	c.forGroups(groups, func(i int, s *data.Cutter) { states[i], pending[i] = s.Marked(vsr.GroupID(groups[i])) }, func() { done(states, pending) })
+	c.forGroups(groups, func(i int, s *data.Cutter) { states[i], pending[i] = s.Marked(vsr.GroupID(groups[i])) }, func() { done(c.atLevel(states), pending) })
 }
 
 // Current implements backup.Replicas.
 func (c Cutter) Current(groups []uint64, done func([]*partition.Export)) {
 	states := make([]*partition.Export, len(groups))
-	c.forGroups(groups, func(i int, s *data.Cutter) { states[i] = s.Current(vsr.GroupID(groups[i])) }, func() { done(states) })
+	c.forGroups(groups, func(i int, s *data.Cutter) { states[i] = s.Current(vsr.GroupID(groups[i])) }, func() { done(c.atLevel(states)) })
+}
+
+// atLevel leaves out of the states what a node of the previous release could not read.
+func (c Cutter) atLevel(states []*partition.Export) []*partition.Export {
+	for i, x := range states {
+		if x != nil && x.Thinned > 0 && !c.e.View().Level().Has(schema.RestoredLosses) {
+			states[i] = new(*x)
+			states[i].Thinned = 0
+		}
+	}
+	return states
 }
 
 // forGroups calls f with the index of each group, on the event loop that owns it, and then done.

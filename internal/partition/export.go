@@ -11,6 +11,8 @@ type Export struct {
 	*segment.Export
 	First   uint64 // offset of the first message that polls return
 	Offsets []ConsumerOffset
+	// Thinned is Losses.Thinned if that is above First, and else 0.
+	Thinned uint64
 
 	Transactions TransactionState
 	// Queues is the encoded queue.Table. It can be large, so only a pinned export has it.
@@ -39,6 +41,9 @@ type ConsumerOffset struct {
 // Export returns the state at the last applied operation. With pin, it stays readable; see segment.NewExport.
 func (m *Machine) Export(pin bool) *Export {
 	x := &Export{Export: segment.NewExport(m.log.store, pin), First: m.log.first(), Transactions: m.Transactions.State()}
+	if m.afterRemains() > x.First {
+		x.Thinned = m.afterRemains()
+	}
 	for _, s := range m.consumers.sorted {
 		x.Offsets = append(x.Offsets, ConsumerOffset{s.kind, s.key, s.offset})
 	}

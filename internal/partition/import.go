@@ -105,6 +105,9 @@ func applyImport(m *Machine, e *Entry) Result {
 		m.log.dropThrough(op.end.First-1, e.Op)
 	}
 	m.Transactions.aborted = op.end.Aborted
+	if op.end.Thinned > 0 {
+		m.history.losses.Thinned, m.history.losses.ThinnedAt = op.end.Thinned, max(e.Timestamp, 1)
+	}
 	for _, o := range op.end.Offsets {
 		m.consumers.store(o, e.Timestamp)
 	}

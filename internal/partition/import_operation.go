@@ -60,10 +60,12 @@ func (r *ImportRequest) Operation() (operation uint8, body []byte) {
 //	  8     8  next   the end of the partition, which may have no batch
 //	 16     8  time   later batches get a higher timestamp, µs
 //	 24        only for a copy, unless both are 0: a byte 255, complete u8, the end of the source u64
+//	           from level 7, only if it is not 0: a byte 254, thinned u64
 //	           only if messages are aborted: a zero byte, and their offsets as Ranges.Append says
 //	           not for a copy: stored offsets, ascending, 13 bytes each: kind u8, key u32, offset u64
 type ImportEnd struct {
 	First, Next, Time uint64
+	Thinned           uint64 // see Losses; not for a copy
 	Aborted           Ranges
 	Offsets           []StoreOffset // only Kind, Key and Offset count
 
@@ -79,6 +81,8 @@ const (
 	importedOffsetSize = 13
 	copyEndSize        = 10
 	copyEndMark        = 255
+	thinnedSize        = 9
+	thinnedMark        = 254
 )
 
 // Append encodes the operation as the body of a log entry, and appends it to b.
@@ -87,6 +91,9 @@ func (e *ImportEnd) Append(b []byte) []byte {
 	b = le.AppendUint64(le.AppendUint64(le.AppendUint64(b, e.First), e.Next), e.Time)
 	if e.isOfCopy() {
 		b = le.AppendUint64(append(b, copyEndMark, boolByte(e.Complete)), e.SourceEnd)
+	}
+	if e.Thinned > 0 {
+		b = le.AppendUint64(append(b, thinnedMark), e.Thinned)
 	}
 	if len(e.Aborted) > 0 {
 		b = e.Aborted.Append(append(b, 0))
@@ -110,6 +117,12 @@ func DecodeImportEnd(b []byte) (*ImportEnd, error) {
 	if b = b[importEndSize:]; len(b) >= copyEndSize && b[0] == copyEndMark && b[1] <= 1 {
 		if e.Complete, e.SourceEnd = b[1] == 1, le.Uint64(b[2:]); e.isOfCopy() {
 			b = b[copyEndSize:]
+		}
+	}
+	if len(b) >= thinnedSize && b[0] == thinnedMark {
+		e.Thinned, b = le.Uint64(b[1:]), b[thinnedSize:]
+		if e.Thinned == 0 || e.Thinned > e.Next || e.isOfCopy() {
+			return nil, fmt.Errorf("partition: the end of an import is thinned below %d, which is 0, beyond the end at %d, or in a copy", e.Thinned, e.Next)
 		}
 	}
 	if len(b) > 0 && b[0] == 0 {

@@ -16,6 +16,13 @@ func TestImportGolden(t *testing.T) {
 	if got != "acad"+"0100000000000000"+"0600000000000000"+"0300000000000000"+"02"+"04000000"+"0500000000000000" {
 		t.Error(got)
 	}
+	thinned := goldenImportEnd
+	thinned.Thinned = 5
+	body := thinned.Append(nil)
+	back, err := DecodeImportEnd(body)
+	if err != nil || back.Thinned != 5 || len(back.Offsets) != 1 || hex.EncodeToString(body[importEndSize:][:thinnedSize]) != "fe"+"0500000000000000" {
+		t.Errorf("%x decodes to %+v, %v", body, back, err)
+	}
 }
 
 func FuzzDecodeImport(f *testing.F) {

@@ -59,6 +59,9 @@ func (c *compactionModel) editionAt(op vsr.Op, generation, offset uint64) uint64
 // afterRemains returns the first offset that consumers get as of an op.
 func (g *groupModel) afterRemains(op vsr.Op) uint64 {
 	first := g.lowAt(op)
+	if im := &g.imports; im.ended > 0 && im.ended <= op && g.generationAt(op) == g.generationAt(im.ended) {
+		first = max(first, im.thinned)
+	}
 	for _, r := range g.compaction.rewrites {
 		if r.Thins && r.swappedBy(op, g.generationAt(op), r.Base) {
 			first = max(first, r.end())

@@ -20,6 +20,7 @@ type importModel struct {
 	ended   vsr.Op // 0 until then
 
 	first, next uint64
+	thinned     uint64              // see partition.Losses
 	committed   *metadata.Partition // for a point in time, the one in the earlier backup; may be nil
 	partial     *archive.Partition  // the backup that it starts with, if that is partial
 	queues      *archive.Partition  // has the state of its queues, if they get one
@@ -83,7 +84,7 @@ func (m *model) learnImport(g *groupModel, p *vsr.Prepare) error {
 // endImport compares a partition with its backup. Around a point in time, its name may have belonged to two topics.
 func (m *model) endImport(g *groupModel, op vsr.Op, end *partition.ImportEnd) {
 	v, c := m.metadata.View(), m.w.backups.restores.check
-	g.imports.ended = op
+	g.imports.ended, g.imports.thinned = op, end.Thinned
 	p, ok := v.PartitionOf(uint64(g.id))
 	if !ok {
 		return
@@ -196,6 +197,9 @@ func (s importSource) compare(im *importModel, end *partition.ImportEnd) error {
 	start, want := s.start(), s.batches(end.First)
 	if end.First < start.First || end.First > max(start.First, start.described.DeletedBelow) {
 		return fmt.Errorf("it starts at offset %d, and its backup at %d", end.First, start.First)
+	}
+	if end.Thinned != min(start.Thinned, end.Next) {
+		return fmt.Errorf("it is thinned below offset %d, and its backup below %d", end.Thinned, start.Thinned)
 	}
 	got := slices.DeleteFunc(slices.Clone(im.batches), func(b importedBatch) bool { return b.adopted && b.end <= end.First }) // A segment is adopted whole.
 	if !slices.EqualFunc(got, want, func(a importedBatch, b decodedBatch) bool { return a.BatchID == b.BatchID }) {

@@ -40,6 +40,8 @@ type Partition struct {
 	Aborted       partition.Ranges
 	// Queues is the encoded state of the queues, or empty. In a partial partition it may reach beyond the messages.
 	Queues []byte
+	// Thinned is that of partition.Export.
+	Thinned uint64
 }
 
 // HasState reports whether the backup has read the state of the partition, even if not all its messages.

@@ -26,7 +26,8 @@ import (
 //	transactional    only if there are any, or a later list: 0, and for each such partition, ascending, up to the end or to a 0: its group,
 //	  aborted        count; each: the distance from the end of the range before, and its length
 //	queues           only if there are any, or a later list: 0, and for each partition with queues, ascending: its group, a length, and their state as in a checkpoint
-//	current          only in version 2, and if there are any: 0, and the group of each partial partition whose state is of the instant, ascending
+//	current          only in version 2, and if there are any, or a later list: 0, and the group of each partial partition whose state is of the instant, ascending
+//	thinned          from level 7, if there are any: 0, and for each thinned partition, ascending: its group, and the offset
 const (
 	indexVersion        = 1
 	indexVersionUploads = 2
@@ -105,8 +106,8 @@ func (x *Index) encode() []byte {
 			add(p.Group)
 		}
 	}
-	current := x.encodeCurrent()
-	if current != nil || slices.ContainsFunc(x.Partitions, func(p Partition) bool { return p.Transactional || p.hasQueues() }) {
+	later := x.encodeLaterLists()
+	if later != nil || slices.ContainsFunc(x.Partitions, func(p Partition) bool { return p.Transactional || p.hasQueues() }) {
 		add(0)
 	}
 	for _, p := range x.Partitions {
@@ -119,21 +120,29 @@ func (x *Index) encode() []byte {
 			}
 		}
 	}
-	if current != nil || slices.ContainsFunc(x.Partitions, Partition.hasQueues) {
+	if later != nil || slices.ContainsFunc(x.Partitions, Partition.hasQueues) {
 		add(0)
 	}
-	return append(x.appendQueues(b), current...)
+	return append(x.appendQueues(b), later...)
 }
 
-func (x *Index) encodeCurrent() []byte {
-	b := []byte{0}
+// encodeLaterLists returns the lists after that of the queues, or nil if they are empty.
+func (x *Index) encodeLaterLists() []byte {
+	var current, thinned []byte
 	for _, p := range x.Partitions {
 		if p.Current {
-			b = binary.AppendUvarint(b, p.Group)
+			current = binary.AppendUvarint(current, p.Group)
+		}
+		if p.Thinned > 0 {
+			thinned = binary.AppendUvarint(binary.AppendUvarint(thinned, p.Group), p.Thinned)
 		}
 	}
-	if len(b) == 1 || x.version() == indexVersion {
-		return nil
+	var b []byte
+	if x.version() == indexVersionUploads && (current != nil || thinned != nil) {
+		b = append([]byte{0}, current...)
+	}
+	if thinned != nil {
+		b = append(append(b, 0), thinned...)
 	}
 	return b
 }
@@ -219,6 +228,7 @@ func decodeIndex(b []byte) (*Index, error) {
 	if x.version() == indexVersionUploads {
 		d.trailer(x, func(p *Partition) { p.Current = true })
 	}
+	d.trailer(x, func(p *Partition) { p.Thinned = d.upTo(p.Next) })
 	d.check(len(d.rest) == 0, "bytes follow the last partition")
 	return x, d.err
 }

@@ -17,3 +17,11 @@ func TestQueuesEndTheIndex(t *testing.T) {
 		}
 	}
 }
+
+func TestThinnedOffsetsFollowAllOtherLists(t *testing.T) {
+	x := &Index{Time: 1, Partitions: []Partition{{Group: 1}, {Group: 2, First: 9, Next: 9, Thinned: 7}}}
+	got, err := decodeIndex(x.encode())
+	if err != nil || !reflect.DeepEqual(got.Partitions, x.Partitions) || !strings.HasSuffix(string(x.encode()), "\x00\x00\x00\x02\x07") {
+		t.Errorf("%q decodes as %+v, %v", x.encode(), got, err)
+	}
+}

@@ -147,6 +147,7 @@ func (t *Task) bytes() (n uint64) {
 func (t *Task) last(after uint64) partition.ImportRequest {
 	first := t.start().Partition.First
 	end := &partition.ImportEnd{First: first, Next: max(after, first)}
+	end.Thinned = min(t.start().Partition.Thinned, end.Next) // An earlier backup still has what a later one lacks.
 	if p := t.Committed(); p != nil {
 		end.Time = p.Time
 		if end.Aborted = slices.Clone(p.Aborted.Within(0, end.Next)); len(end.Aborted) > 0 { // A partial partition may end within a range.

@@ -299,3 +299,20 @@ func TestAPartitionThatIsAddedLaterHidesNoLoss(t *testing.T) {
 	l.n.Do("GET "+lossPath+"/messages?from=start", "").Want(200, `"gaps":[]`)
 	l.want("a group", l.read(l.native, client.ReaderConfig{Group: "g"}), "[p1 lost 50 from 0]")
 }
+
+func TestALossBehindPinsIsReportedAfterARestore(t *testing.T) {
+	t.Parallel()
+	store := "file://" + t.TempDir()
+	nodes := kafkatest.StartCluster(t, retainsOften, func(c *config.Config) { c.Store.URL, c.Backup.Interval = store, 0 })
+	l := newLosses(t, nodes[0], 1)
+	l.loseBehindPins(deadLetter)
+	l.n.Do("POST /v1/backups", "").Want(202)
+	l.await(l.n, "GET /v1/overview", "newest_backup_at")
+
+	n := kafkatest.Start(t)
+	n.Do("POST /v1/restore", fmt.Sprintf(`{"url":%q,"stream":"kafka"}`, store)).Want(202)
+	l.await(n, "GET /v1/restore", `"phase":"done`)
+	l.want("a group", l.read(n.Client(), client.ReaderConfig{Group: "behind"}), "[p0 lost 90 from 10 100]")
+	l.want("a fetch", fetchedText(n.Dial().Ask(fetchOf(10))), "p0 error 1")
+	n.Do("GET "+lossPath+"/partitions/0/messages/50", "").Want(200, `"offset":50`)
+}
