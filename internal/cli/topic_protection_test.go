@@ -68,3 +68,16 @@ func TestATopicIsProtectedFromItsCreation(t *testing.T) {
 	}
 	wantExit(t, environ, "topic update plain --set protected=maybe", ExitError, "true or false")
 }
+
+func TestSmallLimitsOfSizeAreToldApart(t *testing.T) {
+	t.Parallel()
+	environ := startNode(t)
+	for _, line := range []string{"topic create small", "topic update small --set retention.bytes=500MB --set protected=true"} {
+		must(t, environ, line)
+	}
+	for _, flag := range []string{"--set retention.bytes=1", "-m 500MB"} {
+		wantExit(t, environ, "topic update small "+flag, ExitError, "protected=false")
+	}
+	must(t, environ, "topic update small -m 1GiB") // Iggy's clients have seen that size all along.
+	wantOutput(t, environ, "topic get small", "max_topic_size 1 GiB")
+}

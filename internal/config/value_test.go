@@ -12,7 +12,7 @@ func TestParseSize(t *testing.T) {
 	for text, want := range map[string]ByteSize{
 		"0": 0, "unlimited": 0, "None": 0, "1": 1, "1048576": MiB, "1 B": 1,
 		"64 MiB": 64 * MiB, "64MiB": 64 * MiB, " 64  mib ": 64 * MiB, "2 MB": 2_000_000, "1.5 GiB": 3 * GiB / 2,
-		"0.5 KiB": 512, ".5 KB": 500, "2G": 2e9, "500 MB": 500_000_000, "4 GB": 4_000_000_000, "1 TiB": 1024 * GiB,
+		"0.5 KiB": 512, ".5 KB": 500, "2G": 2e9, "1 M": 1e6, "500 MB": 500_000_000, "4 GB": 4_000_000_000, "1 TiB": 1024 * GiB,
 		"18446744073709551615": math.MaxUint64, "16777215 TiB": 16777215 * 1024 * GiB,
 	} {
 		if got, err := ParseSize(text); err != nil || got != want {
@@ -44,7 +44,7 @@ func TestParseDuration(t *testing.T) {
 		"0": 0, "0s": 0, "disabled": 0, "Unlimited": 0, "none": 0, "500ms": 500 * time.Millisecond, "10 s": 10 * time.Second,
 		"1h 30m": 90 * time.Minute, "1h30m": 90 * time.Minute, "1 h": time.Hour, "7 days": 7 * day, "1 m": time.Minute,
 		"1H": time.Hour, "1 month": 2_630_016 * time.Second, "1 year": 31_557_600 * time.Second, "2 weeks": 14 * day, "1.5s": 1500 * time.Millisecond,
-		"1h 1m 1s": time.Hour + time.Minute + time.Second, "3us": 3 * time.Microsecond, "3µs": 3 * time.Microsecond, "1ns": 1,
+		"1h 1m 1s": time.Hour + time.Minute + time.Second, "3us": 3 * time.Microsecond, "3µs": 3 * time.Microsecond, "1ns": 1, "0.5ns": 1,
 		"9223372036854775807ns": math.MaxInt64,
 	} {
 		if got, err := ParseDuration(text); err != nil || got != want {

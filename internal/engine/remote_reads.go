@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"slices"
+
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/metadata/schema"
@@ -150,6 +152,9 @@ func (l *Locator) serve(d *data.Shard, r *backend.Read, lenient bool) (result ba
 		served = false
 	case r.What == backend.ReadConsumers:
 		result.Consumers, served = limits{l.engine}.consumers(d, r.Group)
+		if !l.engine.View().Level().Has(schema.OneRetention) { // The previous release would show it as a stored offset.
+			result.Consumers = slices.DeleteFunc(result.Consumers, func(c partition.Consumer) bool { return c.Offset == partition.NoOffset })
+		}
 	case r.What == backend.ReadUploads:
 		var plan partition.Plan
 		served = d.Poll(id, partition.PollRequest{Strategy: r.Strategy, Uploads: true}, &plan) == galgo.CodeOK

@@ -15,10 +15,7 @@ import (
 
 // Each partition may use an equal part of max_topic_size, its quota. Retention deletes whole
 // segments, so they must be small compared with the quota.
-const (
-	quotaMin         = metadata.PartitionQuotaMin
-	segmentsPerQuota = 8
-)
+const segmentsPerQuota = 8
 
 // compactedSegmentBytes is the default of segment.bytes for a compacted topic. Its active segment is never compacted, and a
 // pass needs disk space for one segment.
@@ -142,7 +139,7 @@ func (t topicGroups) All(yield func(partition.DeclaredGroup) bool) {
 	}
 	topic, _ := view.TopicOf(p)
 	for g := range view.ConsumerGroups(topic) {
-		declared := partition.DeclaredGroup{ID: g.ID, CreatedAt: g.CreatedAt, Coordinated: g.KeepsOffsets()}
+		declared := partition.DeclaredGroup{ID: g.ID, BegunAt: g.BegunAt, Coordinated: g.KeepsOffsets()}
 		if declared.Coordinated {
 			committed, _ := g.Subscription.Offset(p.ID)
 			declared.Next, declared.Idle = uint64(max(committed.Next, 0)), !view.HoldsMessages(g, now)
@@ -187,13 +184,10 @@ func topicRetention(t *metadata.Topic, hold bool) (r partition.Retention) {
 	if l.Age != galgo.Never {
 		r.Expiry = l.Age
 	}
-	switch {
-	case l.PartitionBytes != galgo.Never:
-		r.Bytes, r.Keep = max(l.PartitionBytes, 1), l.PartitionBytes
-	case l.TopicBytes != galgo.Never:
-		// Deleting an oversized segment must not remove most of the quota.
-		share, kept := l.PartitionSize(t.Partitions)
-		r.Bytes, r.Keep = max(share, quotaMin), max(kept, quotaMin/4*3)
+	if most, least := l.PartitionSize(t.Partitions); most != galgo.Never {
+		r.Bytes, r.Keep = most, least
+	}
+	if l.TopicBytes != galgo.Never {
 		r.RollBytes = min(r.RollBytes, r.Bytes/segmentsPerQuota)
 	}
 	if r.RollBytes >= o.SegmentSize {

@@ -42,9 +42,6 @@ type Topic struct {
 	Options schema.TopicOptions
 }
 
-// PartitionQuotaMin is the least share of max_topic_size that a partition gets, in bytes.
-const PartitionQuotaMin = 64 << 10
-
 func (t *Topic) key() topicKey { return keyOfTopic(t.Stream, t.ID) }
 
 // Partition is one log of messages, replicated by a consensus group of its own.
@@ -86,9 +83,9 @@ type ConsumerGroup struct {
 	Subscription *Subscription
 	// Creator is zero if a coordinator or a restore has made the group, or it is from below Level7; see controlsGroup.
 	Creator schema.Actor
-	// CreatedAt is in µs, and zero if a coordinator has made the group, or it is from below Level7. Where the
-	// group has no offset, it has been idle since then.
-	CreatedAt uint64
+	// BegunAt is when the group was created, or last went back to the start of a partition, in µs. Where it has no offset, it
+	// has been idle since then. It is zero if neither has happened from Level7 on, or a coordinator has made the group.
+	BegunAt uint64
 
 	// owners and ownerEpochs are indexed by partition. The method index fills them when the group
 	// is stored; they are empty if the group has no members.

@@ -44,7 +44,7 @@ func (s *state) createdGroup(name string, by schema.Actor) *ConsumerGroup {
 	if !s.level.Has(schema.GroupCreators) {
 		return g
 	}
-	g.CreatedAt = max(s.timestamp, 1)
+	g.BegunAt = max(s.timestamp, 1)
 	if by.User != RootUser && !s.principals.IsReserved(policy.ACLOnGroup, name) {
 		g.Creator = by
 	}
@@ -59,12 +59,12 @@ const groupCreatorSize = groupKeySize + 12 + 8
 //	   4  groups     count; each, ascending:
 //	  12    key      of the topic as u64, and the id of the group as u32, both big endian
 //	  12    creator  id u32, born u64; may be zero
-//	   8    time     of the creation, µs
+//	   8    time     ConsumerGroup.BegunAt
 func (s *state) appendGroupCreators(b []byte) []byte {
-	b = le.AppendUint32(b, uint32(s.groups.withCreator))
+	b = le.AppendUint32(b, uint32(s.groups.begun))
 	cow.Each(s.groups.records, func(key groupKey, g *ConsumerGroup) bool {
-		if g.hasCreator() {
-			b = le.AppendUint64(stored.AppendActor(append(b, key...), g.Creator), g.CreatedAt)
+		if g.hasBegun() {
+			b = le.AppendUint64(stored.AppendActor(append(b, key...), g.Creator), g.BegunAt)
 		}
 		return true
 	})
@@ -80,12 +80,12 @@ func (s *state) decodeGroupCreators(r *stored.Reader) {
 			r.Fail(stored.ErrCorrupt, "the creation of the consumer group %x is empty or out of order, lacks its group, or is recorded below level 7", key)
 			return
 		}
-		g.Creator, g.CreatedAt, before = creator, at, key // No view has the group yet.
-		s.groups.withCreator++
+		g.Creator, g.BegunAt, before = creator, at, key // No view has the group yet.
+		s.groups.begun++
 	}
 }
 
-func (g *ConsumerGroup) hasCreator() bool { return g.CreatedAt != 0 }
+func (g *ConsumerGroup) hasBegun() bool { return g.BegunAt != 0 }
 
 // WhyNotOnGroup explains that a user may not delete a group, or for another operation that it may not seek in it.
 func WhyNotOnGroup(op policy.ACLOperation, group string) string {

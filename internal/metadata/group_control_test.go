@@ -30,8 +30,8 @@ func TestOnlyItsCreatorAmongReadersDeletesAGroup(t *testing.T) {
 			wantSectionOfCreators(t, r.m, creator)
 		}
 		_, _, err = r.as(deleter, schema.OperationDeleteConsumerGroup, remove)
-		if err != nil || r.m.s.groups.withCreator != 0 {
-			t.Errorf("level %d: %v, and %d groups have a creator", level, err, r.m.s.groups.withCreator)
+		if err != nil || r.m.s.groups.begun != 0 {
+			t.Errorf("level %d: %v, and %d groups have a creator", level, err, r.m.s.groups.begun)
 		}
 	}
 }

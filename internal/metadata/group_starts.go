@@ -174,6 +174,10 @@ func (s *state) moveGroupStart(c StartChange) Output {
 		return done
 	}
 	key := keyOfTopic(p.Stream, p.Topic).group(c.Group)
+	g, exists := cow.Get(s.groups.records, key)
+	if exists {
+		s.groups.noteBeginning(g, s.timestamp)
+	}
 	old, isKept := cow.Get(s.groups.starts.lists, key)
 	if !isKept {
 		return done
@@ -190,7 +194,6 @@ func (s *state) moveGroupStart(c StartChange) Output {
 		list = append(list, c.Start)
 	}
 	slices.SortFunc(list, compareStarts)
-	g, _ := cow.Get(s.groups.records, key)
 	s.keepStarts(g, list)
 	return done
 }

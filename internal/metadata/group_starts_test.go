@@ -46,3 +46,14 @@ func TestAGroupKeepsItsStartsUntilItIsDeleted(t *testing.T) {
 		t.Errorf("a deleted group leaves %d bytes of starts", r.m.s.groups.starts.bytes)
 	}
 }
+
+func TestASeekToTheStartRenewsTheHoldOfAnOldGroup(t *testing.T) {
+	r := coordinatedRig(t).raiseTo(schema.Level7)
+	topic := r.topic(id(0), id(0))
+	p, _ := r.m.View().Partition(topic, 0)
+	r.apply(Input{Operation: schema.OperationMoveGroupStart, Body: StartChange{Partition: p.Group, Start: Start{Incarnation: p.Incarnation()}}.Encode()})
+	g, _ := restored(t, r.m).View().ConsumerGroupAt(0, 0, 0)
+	if g.BegunAt != r.now() {
+		t.Errorf("the group has begun at %d, want %d", g.BegunAt, r.now())
+	}
+}

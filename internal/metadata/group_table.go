@@ -23,7 +23,7 @@ type groupTable struct {
 	unused          cow.Map[groupKey, struct{}] // see View.IsUnusedCopy
 	starts          groupStarts
 	owned           int // the partitions that have an owner, summed over all groups
-	withCreator     int // the groups that have a Creator
+	begun           int // the groups that have a BegunAt
 	// edition is raised with each change of subscriptions; see subscriptionKeys.
 	edition uint64
 }
@@ -45,7 +45,7 @@ func newGroupTable() groupTable {
 func (gt *groupTable) copied() groupTable {
 	return groupTable{
 		cow.Clone(gt.records), cow.Clone(gt.names), cow.Clone(gt.memberships),
-		cow.Clone(gt.revoking), cow.Clone(gt.subscriptions), cow.Clone(gt.coordinatorMade), cow.Clone(gt.unused), gt.starts.copied(), gt.owned, gt.withCreator, gt.edition,
+		cow.Clone(gt.revoking), cow.Clone(gt.subscriptions), cow.Clone(gt.coordinatorMade), cow.Clone(gt.unused), gt.starts.copied(), gt.owned, gt.begun, gt.edition,
 	}
 }
 
@@ -53,9 +53,19 @@ func (gt *groupTable) copied() groupTable {
 func (gt *groupTable) add(g *ConsumerGroup) {
 	gt.put(g)
 	cow.Set(&gt.names, groupName(g.topicKey(), g.Name), g.ID)
-	if g.hasCreator() {
-		gt.withCreator++
+	if g.hasBegun() {
+		gt.begun++
 	}
+}
+
+// noteBeginning sets ConsumerGroup.BegunAt.
+func (gt *groupTable) noteBeginning(old *ConsumerGroup, now uint64) {
+	if !old.hasBegun() {
+		gt.begun++
+	}
+	g := old.copied()
+	g.BegunAt = max(now, 1)
+	gt.put(g)
 }
 
 // remove removes a group with its memberships and its subscription. The caller updates the group count of the topic.
@@ -73,8 +83,8 @@ func (gt *groupTable) remove(g *ConsumerGroup) {
 	if g.madeByCoordinator() {
 		gt.countCoordinatorMade(g.topicKey(), -1)
 	}
-	if g.hasCreator() {
-		gt.withCreator--
+	if g.hasBegun() {
+		gt.begun--
 	}
 	cow.Delete(&gt.names, groupName(g.topicKey(), g.Name))
 }

@@ -68,10 +68,7 @@ func (s *state) settleKeys(k KeySettlement) Output {
 	if left := hashes & (k.Fitting | schema.HiddenKeys); !left.IsEmpty() {
 		hashes = left
 	}
-	options, tooLong := old.Options.WithSettledHashes(hashes)
-	if tooLong == nil {
-		done.Changes = s.replaceOptions(old, options)
-	}
+	done.Changes = s.replaceOptions(old, old.Options.WithSettledHashes(hashes))
 	return done
 }
 
@@ -80,7 +77,7 @@ func (s *state) unsettleKeys(t *Topic) []Change {
 	if _, settled := t.Options.SettledHashes(); !settled || s.queues.HasOrdered(t.Stream, t.ID) {
 		return nil
 	}
-	return s.replaceOptions(t, t.Options.Unsettled())
+	return s.replaceOptions(t, t.Options.WithoutSettledHashes())
 }
 
 func (s *state) replaceOptions(old *Topic, options schema.TopicOptions) []Change {

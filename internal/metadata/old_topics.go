@@ -43,7 +43,7 @@ func (s *state) settled(o schema.TopicOptions, partitions uint32) schema.TopicOp
 	if !s.level.Has(schema.OneRetention) {
 		return o
 	}
-	return o.Settled(partitions, true)
+	return o.Upgraded(partitions, true)
 }
 
 // raised returns a topic as the raise to Level7 stores it.

@@ -55,7 +55,7 @@ var sections = []section{
 		func(s *state, b []byte) []byte { return s.mirrors.AppendQueues(b) }, (*state).decodeCopiedQueues},
 	{22, func(s *state) bool { return s.queues.DeletedBytes() > 0 },
 		func(s *state, b []byte) []byte { return s.queues.AppendDeleted(b) }, (*state).decodeDeletedQueues},
-	{23, func(s *state) bool { return s.groups.withCreator > 0 }, (*state).appendGroupCreators, (*state).decodeGroupCreators},
+	{23, func(s *state) bool { return s.groups.begun > 0 }, (*state).appendGroupCreators, (*state).decodeGroupCreators},
 	{24, func(s *state) bool { return s.groups.starts.bytes > 0 }, (*state).appendGroupStarts, (*state).decodeGroupStarts},
 }
 

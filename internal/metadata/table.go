@@ -29,7 +29,7 @@ func (s *state) size() int {
 	return stateSize + s.users.size() + s.catalog.size(s.level) + s.groups.records.Bytes + s.coordinatedSize() + s.levelSize() + s.restore.size() +
 		groupKeySize*cow.Len(s.groups.unused) + s.topology.Size() + s.balance.sectionSize() + s.principals.Size(s.level) + s.transactions.Size() +
 		listSectionSize(s.configs.sets.Bytes) + s.audit.sectionSize() + s.consumers.size() + s.registry.Size() + s.queues.Size() + s.mirrorsSize() +
-		s.firstLevelSize() + listSectionSize(s.groups.starts.bytes) + listSectionSize(s.queues.DeletedBytes()) + listSectionSize(groupCreatorSize*s.groups.withCreator)
+		s.firstLevelSize() + listSectionSize(s.groups.starts.bytes) + listSectionSize(s.queues.DeletedBytes()) + listSectionSize(groupCreatorSize*s.groups.begun)
 }
 
 func (u *User) size() int {

@@ -170,7 +170,7 @@ func (h holds) ofGroups(visit func(hold)) {
 			if _, stored := h.consumers.get(galgo.ConsumerGroup, g.ID); stored {
 				continue
 			}
-			x.idle = h.rule.GroupsExpire && h.log.isNeglected(x.from, max(g.CreatedAt, 1), h.rule.Now)
+			x.idle = h.rule.GroupsExpire && h.log.isNeglected(x.from, max(g.BegunAt, 1), h.rule.Now)
 		}
 		visit(x)
 	}

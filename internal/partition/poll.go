@@ -113,4 +113,9 @@ func (m *Machine) Poll(req PollRequest, p *Plan) galgo.Code {
 }
 
 // afterRemains returns the first offset of a poll with PollRequest.SkipRemains.
-func (m *Machine) afterRemains() uint64 { return max(m.log.first(), m.history.losses.Thinned) }
+func (m *Machine) afterRemains() uint64 {
+	if m.history.losses.Thinned <= m.log.first() {
+		return m.log.first()
+	}
+	return max(m.log.first(), min(m.history.losses.Thinned, m.Transactions.End())) // Aborted messages may end the range.
+}

@@ -54,8 +54,8 @@ type DeclaredGroups interface {
 
 // DeclaredGroup is a consumer group, whether or not it has read anything of the partition.
 type DeclaredGroup struct {
-	ID        uint32
-	CreatedAt uint64 // µs; 0 if unknown
+	ID      uint32
+	BegunAt uint64 // when it was created, or last went back to the start, in µs; 0 if unknown
 	// Coordinated says that the metadata stores its offsets, so that Next and Idle count.
 	Coordinated bool
 	Next        uint64 // the first offset that it has not processed

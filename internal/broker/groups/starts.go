@@ -20,11 +20,11 @@ func (c *Consumer) missedBefore(view *metadata.View, g *metadata.ConsumerGroup, 
 }
 
 // restart makes a group whose offset is deleted begin at the first message, and so keeps it from being told of those that it
-// has read. done must not block.
+// has read. The op also renews its hold on them. done must not block.
 func (c *Consumer) restart(partition uint64, group uint32, done func()) {
 	view := c.cfg.Backend.View()
 	g, p := groupAt(view, partition, group)
-	if g == nil {
+	if g == nil || !view.Level().Has(schema.ReportedLosses) {
 		done()
 		return
 	}
@@ -32,11 +32,6 @@ func (c *Consumer) restart(partition uint64, group uint32, done func()) {
 	first := stats.AfterRemains()
 	if stats.Unknown || stats.Behind {
 		first = metadata.UnknownStart
-	}
-	start, isKept := view.StartOf(g, p)
-	if !isKept || start == first {
-		done()
-		return
 	}
 	c.moveStart(g, p, first, done)
 }

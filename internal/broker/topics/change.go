@@ -46,7 +46,7 @@ func (e Editor) PlanChange(entry broker.Entry, c Change) (Plan, error) {
 	if err != nil {
 		return p, err
 	}
-	if len(c.Configs) == 0 && c.Added == 0 { // This op has room for all of it at every level, and is not refused as outdated.
+	if len(c.Configs) == 0 && c.Added == 0 && !c.replacesSize(t) { // This op has room for all of it at every level, and is not refused as outdated.
 		block, _ := codec.NewOptions(c.Options) // optionsAfter has encoded them too.
 		p.operation, p.body = schema.OperationUpdateTopic, schema.UpdateTopicRequest{
 			Stream: galgo.NamedID(entry.Stream.Name), Topic: galgo.NamedID(t.Name), Name: alteration.NameOf(t), Options: block,
@@ -60,10 +60,27 @@ func (e Editor) PlanChange(entry broker.Entry, c Change) (Plan, error) {
 	return p, err
 }
 
+// replacesSize reports whether a limit for the whole topic takes the place of retention.bytes. As an update alone it would
+// not if it equals what Iggy's clients see, because those write back what they have read.
+func (c Change) replacesSize(t *metadata.Topic) bool {
+	return t.Options.Limits(t.Partitions, false).PartitionBytes != galgo.Never &&
+		slices.ContainsFunc(c.Options, func(o galgo.Header) bool {
+			size, err := o.Value.Uint64()
+			return o.Key.String() == galgo.OptionMaxTopicSize && err == nil && size == metadata.TopicInfo(t).MaxTopicSize
+		})
+}
+
 // optionsAfter returns the options that a change gives a topic. An option may need a config of the same change, and may remove
 // one, so the configs are set before the options and after them. Only the second time must succeed.
 func (e Editor) optionsAfter(t *metadata.Topic, c Change) (schema.TopicOptions, error) {
 	o, edit := t.Options, setConfigs(c.Configs)
+	if c.replacesSize(t) {
+		lifted, err := e.configured(o, t.Partitions, 0, setConfigs(map[string]*string{schema.ConfigRetentionBytes: new("-1")}))
+		if err != nil {
+			return o, err
+		}
+		o = lifted
+	}
 	if len(c.Options) > 0 {
 		configured, err := e.configured(o, t.Partitions, 0, edit)
 		if err == nil && len(c.Configs) > 0 {

@@ -66,18 +66,18 @@ func (o *TopicOptions) SettledHashes() (_ KeyHashes, settled bool) {
 }
 
 // WithSettledHashes returns the options with a set that is not empty, and with a KeyHash from it.
-func (o TopicOptions) WithSettledHashes(s KeyHashes) (TopicOptions, error) {
+func (o TopicOptions) WithSettledHashes(s KeyHashes) TopicOptions {
 	if h := s.Choose(o.KeyHash); h != o.KeyHash {
 		i, _ := optionIndex(galgo.OptionKeyHash)
 		o.KeyHash = h
 		o.send(i, galgo.StringValue(h.String()))
 	}
-	o.Configs = o.Configs.with(noteKeyHashes, strconv.Itoa(int(s)))
-	return o, o.Configs.CheckSize()
+	o.Configs = o.Configs.with(noteKeyHashes, strconv.Itoa(int(s))).withRoom()
+	return o
 }
 
-// Unsettled returns the options of a topic whose keys are no longer checked.
-func (o TopicOptions) Unsettled() TopicOptions {
+// WithoutSettledHashes returns the options of a topic whose keys are no longer checked.
+func (o TopicOptions) WithoutSettledHashes() TopicOptions {
 	configs := maps.Collect(o.Configs.All)
 	delete(configs, noteKeyHashes)
 	o.Configs = NewTopicConfigs(configs)
@@ -90,11 +90,10 @@ func (o TopicOptions) DeclaringHash(old *TopicOptions, level Level) TopicOptions
 	if o.KeyHash == old.KeyHash || !level.Has(SettledKeys) {
 		return o
 	}
-	declared, tooLong := o.WithSettledHashes(OnlyKeyHash(o.KeyHash))
-	if tooLong != nil || o.KeyHash == galgo.KeyHashCustom {
-		return o.Unsettled()
+	if o.KeyHash == galgo.KeyHashCustom {
+		return o.WithoutSettledHashes()
 	}
-	return declared
+	return o.WithSettledHashes(OnlyKeyHash(o.KeyHash))
 }
 
 // HasKeyHash reports whether all nodes of a cluster at this level know a hash.

@@ -16,10 +16,10 @@ func TestLibrdkafkasHashIsCRC32(t *testing.T) {
 
 func TestSettledHashesSurviveTheirEncoding(t *testing.T) {
 	for _, want := range []KeyHashes{AllKeyHashes, OnlyKeyHash(galgo.KeyHashLibrdkafka), OnlyKeyHash(galgo.KeyHashIggy) | HiddenKeys} {
-		o, err := DefaultTopicOptions().WithSettledHashes(want)
-		decoded, _, also := DecodeTopicOptionsState(o.AppendState(nil))
-		if got, settled := decoded.SettledHashes(); err != nil || also != nil || decoded != o || !settled || got != want || !got.Has(o.KeyHash) {
-			t.Errorf("got %b with the hash %v, want %b: %v, %v", got, decoded.KeyHash, want, err, also)
+		o := DefaultTopicOptions().WithSettledHashes(want)
+		decoded, _, err := DecodeTopicOptionsState(o.AppendState(nil))
+		if got, settled := decoded.SettledHashes(); err != nil || decoded != o || !settled || got != want || !got.Has(o.KeyHash) {
+			t.Errorf("got %b with the hash %v, want %b: %v", got, decoded.KeyHash, want, err)
 		}
 	}
 }

@@ -29,13 +29,17 @@ type Limits struct {
 // Any reports whether a limit is set.
 func (l Limits) Any() bool { return min(l.Age, l.TopicBytes, l.PartitionBytes) != galgo.Never }
 
-// PartitionSize returns the bytes above which a partition is trimmed, and the least that it keeps. Both may be galgo.Never.
-func (l Limits) PartitionSize(partitions uint32) (above, kept uint64) {
+// PartitionQuotaMin is the least share of Limits.TopicBytes that a partition gets.
+const PartitionQuotaMin = 64 << 10
+
+// PartitionSize returns the bytes above which a partition loses segments, and those that it keeps then. Without a limit of
+// size both are galgo.Never.
+func (l Limits) PartitionSize(partitions uint32) (most, least uint64) {
 	if l.TopicBytes == galgo.Never {
-		return l.PartitionBytes, l.PartitionBytes
+		return max(l.PartitionBytes, 1), l.PartitionBytes
 	}
-	share := l.TopicBytes / uint64(max(partitions, 1))
-	return share, share / 4 * 3
+	quota := max(l.TopicBytes/uint64(max(partitions, 1)), PartitionQuotaMin)
+	return quota, quota / 4 * 3 // Deleting an oversized segment must not remove most of the quota.
 }
 
 // Limits is the one way to read the retention of a topic. optionsKeep matters only until the options are Settled: it says

@@ -27,7 +27,7 @@ const topicOptionsConfigsVersion = 2
 //	 32     8  size of messages required to save
 //	 40     4  length of the explicit block
 //	 44        explicit block, in the order of keys; it alone has the options above level 1
-//	      4+n  Kafka's configs, in version 2: lines of name=value, 1 to 8192 bytes, and from level 7 KeptRulesMax and settledMax more
+//	      4+n  Kafka's configs, in version 2: lines of name=value, 1 to 8192 bytes, and from level 7 what storedMax adds
 func (o *TopicOptions) AppendState(b []byte) []byte {
 	flags := byte(0)
 	if o.EnforceFsync {
@@ -77,7 +77,7 @@ func DecodeTopicOptionsState(b []byte) (o TopicOptions, rest []byte, err error) 
 	readExplicitBlock(&c, &o)
 	if version == topicOptionsConfigsVersion {
 		o.Configs = TopicConfigs(c.Bytes32("Kafka's configs"))
-		if o.Configs == "" || o.Configs.CheckSize() != nil {
+		if o.Configs == "" || len(o.Configs) > o.Configs.storedMax() {
 			c.Fail("Kafka's configs", "empty or too long")
 		}
 	}

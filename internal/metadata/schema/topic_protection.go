@@ -22,9 +22,9 @@ func (o *TopicOptions) KeepsLessThan(old *TopicOptions, partitions uint32, level
 		return o.keepsLessUnsettled(old, partitions)
 	}
 	l, was := o.Limits(partitions, true), old.Limits(partitions, true)
-	above, kept := l.PartitionSize(partitions)
-	wasAbove, wasKept := was.PartitionSize(partitions)
-	return l.Age < was.Age || above < wasAbove || kept < wasKept || above != galgo.Never && o.Configs.isLower(ConfigSegmentBytes, old.Configs) ||
+	most, least := l.PartitionSize(partitions)
+	oldMost, oldLeast := was.PartitionSize(partitions)
+	return l.Age < was.Age || most < oldMost || least < oldLeast || most != galgo.Never && o.Configs.isLower(ConfigSegmentBytes, old.Configs) ||
 		l.Any() && was.KeepUnread && !l.KeepUnread || old.Configs.IdleGroupsHold() && !o.Configs.IdleGroupsHold() ||
 		o.Configs.CompactsMoreThan(old.Configs)
 }

@@ -11,12 +11,12 @@ import (
 // Kafka's config, and only ConfigKeepUnread keeps unread messages. Iggy's clients see and change an expanded copy, which has
 // the form that topics are stored in below that level; see topic_unsettled.go.
 
-// noteOverfull gives a topic room for settledMax more, because settling cannot fail where the configs are full.
+// noteOverfull gives a topic room for settledMax more, because what the server adds cannot fail where the configs are full.
 const noteOverfull = notePrefix + "overfull"
 
-// settledMax is the most bytes that Settled and KeepingUnread add to the configs.
+// settledMax is the most bytes that Settled, KeepingUnread and WithSettledHashes add to the configs.
 var settledMax = len(NewTopicConfigs(map[string]string{
-	ConfigRetentionMs: longest, ConfigRetentionBytes: "-1", ConfigCleanupPolicy: "delete", ConfigCompression: "gzip", noteOverfull: "true",
+	ConfigRetentionMs: longest, ConfigRetentionBytes: "-1", ConfigCleanupPolicy: "delete", ConfigCompression: "gzip", noteOverfull: "true", noteKeyHashes: "255",
 }).withKept(ConfigKeepUnread))
 
 func (k TopicConfigs) withRoom() TopicConfigs {
@@ -24,6 +24,14 @@ func (k TopicConfigs) withRoom() TopicConfigs {
 		return k
 	}
 	return k.with(noteOverfull, "true")
+}
+
+// storedMax is sizeMax for a decoder. Clients may have used up the room, and the server may add to that.
+func (k TopicConfigs) storedMax() int {
+	if k.Get(noteOverfull) == "" {
+		return k.sizeMax()
+	}
+	return k.sizeMax() + settledMax
 }
 
 // Settled returns options that store each setting once, and delete no message that o keeps. optionsKeep is as for Limits.

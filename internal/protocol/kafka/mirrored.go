@@ -9,7 +9,6 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/topics"
-	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/gaps"
 )
@@ -47,8 +46,8 @@ func withNativeOptions(r *request, name string, configs []describedConfig) []des
 	if o.FixedPartitions {
 		put(galgo.OptionPartitionResizePolicy, galgo.ResizeFixed)
 	}
-	if o.Limits(e.Topic.Partitions, false).TopicBytes < metadata.PartitionQuotaMin*uint64(e.Topic.Partitions) {
-		put(schema.ConfigRetentionBytes, strconv.Itoa(metadata.PartitionQuotaMin))
+	if o.Limits(e.Topic.Partitions, false).TopicBytes < schema.PartitionQuotaMin*uint64(e.Topic.Partitions) {
+		put(schema.ConfigRetentionBytes, strconv.Itoa(schema.PartitionQuotaMin))
 	}
 	return configs
 }
