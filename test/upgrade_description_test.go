@@ -89,7 +89,25 @@ func readDescription(path string) (description, error) {
 		}
 		d[subject] = value
 	}
-	return d, err
+	return d.inTodaysNames(), err
+}
+
+// inTodaysNames translates the settings that 0.5.0 has shown under Iggy's names. Their values must stay.
+func (d description) inTodaysNames() description {
+	names := strings.NewReplacer("message_expiry=", "retention.ms=", "segment_size=", "segment.bytes=", "compression_algorithm=gzip", "compression.type=gzip")
+	for subject, value := range maps.Clone(d) {
+		topic, isOptions := strings.CutPrefix(subject, "options of ")
+		if !isOptions {
+			continue
+		}
+		items := slices.DeleteFunc(itemsOf(names.Replace(value)), func(item string) bool { return item == "compression_algorithm=none" })
+		if strings.Contains(value, "compression_algorithm=gzip") { // The option and the config are one setting now.
+			items = slices.DeleteFunc(items, func(item string) bool { return item == "compression.type=producer" })
+			d["configs of "+topic] = strings.Replace(d["configs of "+topic], "compression.type=producer", "compression.type=gzip", 1)
+		}
+		d[subject] = strings.Join(items, separator)
+	}
+	return d
 }
 
 // eachTopic leaves out the streams of the load, whose end depends on which nodes survive, and that of probeRetention.

@@ -220,7 +220,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The {{ $labels.kind }} {{ $labels.consumer }} keeps {{ $value | humanize1024 }}B of {{ $labels.stream }}/{{ $labels.topic }} beyond its retention'
-          description: 'Let it catch up, or delete its offset or the group if it is not used. galgo offset list shows the partitions.'
+          description: 'Let it catch up, or delete the group, or the offset of a single consumer, if it is not used. galgo offset list shows the partitions.'
       - alert: GalgoBackupTooOld
         expr: time() - galgo_backup_last_timestamp_seconds > 3 * galgo_backup_interval_seconds and galgo_backup_interval_seconds > 0
         for: 30m

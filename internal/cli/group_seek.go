@@ -41,7 +41,7 @@ topics are given with --topic.
 
 The group must have no members, as they would keep their positions. The command
 joins the group briefly. A group that is reset to offset 0 has no stored offset,
-like a new group, and retention does not wait for it.`,
+like a new group.`,
 		example:  "  galgo group seek orders events workers --to start --dry-run\n  galgo group seek workers --to \"1h ago\"\n  galgo group seek orders events workers --by -100 --partition 0",
 		args:     between(1, 3),
 		connects: true,

@@ -87,14 +87,24 @@ func topicTable(humanized bool, topics ...namedTopic) table {
 	t := table{{"ID", "Created", "Name", inBytes("Size"), inBytes("Max Topic Size"), "Compression", "Message Expiry", "Messages", "Partitions"}}
 	if humanized {
 		t[0] = append(t[0], "Compacted", "Full Name")
+		t[0][4], t[0][6] = "Size Limit", "Retention"
 	}
 	for i, v := range topics {
-		t.add(v.ID, dateCell(v.CreatedAt), v.Name, v.size(), limitCell(v.MaxSize), v.Compression, durationCell(v.MessageExpiry), v.messages(), v.PartitionsCount)
+		t.add(v.ID, dateCell(v.CreatedAt), v.Name, v.size(), v.sizeLimit(), v.Compression, durationCell(v.MessageExpiry), v.messages(), v.PartitionsCount)
 		if humanized {
 			t[i+1] = append(t[i+1], v.compacted(), v.fullName)
 		}
 	}
 	return t
+}
+
+// sizeLimit tells people the limit as it was set. Scripts get the sum, as Iggy's clients do.
+func (t namedTopic) sizeLimit() dualCell {
+	cell := limitCell(t.MaxSize)
+	if t.RetentionBytes != galgo.Never {
+		cell.human = human.Limit(t.RetentionBytes) + " in each partition"
+	}
+	return cell
 }
 
 func topicViews(topics []namedTopic) []topic {
@@ -140,9 +150,10 @@ func topicListAll(ctx context.Context, e *env) error {
 		t := table{{"Topic", "Partitions", "Messages", inBytes("Size"), "Message Expiry", inBytes("Max Topic Size")}}
 		if e.humanized() { // Scripts rely on the columns.
 			t[0] = append(t[0], "Compacted")
+			t[0][4], t[0][5] = "Retention", "Size Limit"
 		}
 		for _, v := range topics {
-			t.add([]any{v.fullName, v.PartitionsCount, v.messages(), v.size(), durationCell(v.MessageExpiry), limitCell(v.MaxSize), v.compacted()}[:len(t[0])]...)
+			t.add([]any{v.fullName, v.PartitionsCount, v.messages(), v.size(), durationCell(v.MessageExpiry), v.sizeLimit(), v.compacted()}[:len(t[0])]...)
 		}
 		defer noteHidden(ctx, e, c, topics)
 		defer noteRestoring(e, topics...)

@@ -19,26 +19,30 @@ import (
 // topicSettings has the flags with the options of a topic.
 type topicSettings struct {
 	retention, local, maxSize, keyHash, replicas, factor string
-	keepUnread                                           string // "true", "false", or empty without the flag
-	compact                                              bool
+	keepUnread, compact                                  string // "true", "false", or empty without the flag
 	set                                                  []string
 }
 
 func (s *topicSettings) register(fs *flagSet) {
 	fs.StringVar(&s.retention, "retention", "", `age at which messages are deleted, as 7d, "12 hours" or never`)
 	fs.StringVarP(&s.maxSize, "max-topic-size", "m", "", `size above which old segments are deleted, as "10 GiB" or unlimited`)
-	fs.BoolFunc("keep-unread", "let the limits of age and size wait until every group and queue has read a message", func(text string) error {
-		on, err := strconv.ParseBool(text)
-		s.keepUnread = strconv.FormatBool(on)
-		return err
-	})
+	switchVar(fs, &s.keepUnread, "keep-unread", "let the limits of age and size wait until every group and queue has read a message")
 	fs.StringVar(&s.local, "local-retention", "", "what each partition keeps on the disks, with the rest in store.url: as 7d, 10GB, unlimited or off")
-	fs.BoolVar(&s.compact, "compact", false, "keep only the last message of each key")
+	switchVar(fs, &s.compact, "compact", "keep only the last message of each key")
 	fs.StringVar(&s.keyHash, "key-hash", "", "kafka (the default), librdkafka or iggy: whose partition for a key galgo chooses; custom if producers have a partitioner of their own")
 	fs.StringArrayVar(&s.set, "set", nil, "KEY=VALUE, an option that galgo options topic lists, or a config of Kafka such as retention.ms=7d (repeat)")
 	fs.StringVar(&s.replicas, "replicas", "", "nodes that have each partition: 1, 3, 5 or auto")
 	fs.StringVar(&s.factor, "replication-factor", "", "")
 	_ = fs.MarkHidden("replication-factor") // It cannot fail, because the flag exists.
+}
+
+// switchVar defines a flag whose =false is a change too.
+func switchVar(fs *flagSet, to *string, name, usage string) {
+	fs.BoolFunc(name, usage, func(text string) error {
+		on, err := strconv.ParseBool(text)
+		*to = strconv.FormatBool(on)
+		return err
+	})
 }
 
 // options returns the options that flags and arguments give. words is [COMPRESSION] [EXPIRY...].
@@ -64,9 +68,7 @@ func (s *topicSettings) options(words []string) ([]galgo.Header, error) {
 	add(galgo.OptionKeyHash, s.keyHash)
 	add(galgo.OptionReplicas, s.replicas)
 	add(galgo.OptionReplicationFactor, s.factor)
-	if s.compact {
-		add(galgo.OptionCompaction, "true")
-	}
+	add(galgo.OptionCompaction, s.compact)
 	for _, assignment := range s.set {
 		if isConfig(assignment) {
 			continue

@@ -106,7 +106,7 @@ func (r *retentionRig) createTopics(count int) {
 	}
 }
 
-// changeTopics also checks that a refused change stores nothing, and with isRaised that only its name turns keep.unread.
+// changeTopics also checks that a refused change stores nothing, and that only its name turns keep.unread.
 func (r *retentionRig) changeTopics(isRaised bool) {
 	for _, topic := range slices.Sorted(maps.Keys(r.history)) {
 		for range r.rng.IntN(4) {
@@ -114,7 +114,9 @@ func (r *retentionRig) changeTopics(isRaised bool) {
 			set, ok := r.apply(waysToChange, topic)
 			after := r.settingsOf("s." + topic)
 			turned := before[schema.ConfigKeepUnread] != after[schema.ConfigKeepUnread]
-			if !ok && !maps.Equal(before, after) || isRaised && turned && set[schema.ConfigKeepUnread] == "" {
+			// Until the raise, Iggy's requests have the effects of the previous release, and a limit under its names turns the switch on.
+			mayTurn := !isRaised && (after[schema.ConfigKeepUnread] == "true" || strings.HasPrefix(r.history[topic][len(r.history[topic])-1], "Iggy"))
+			if !ok && !maps.Equal(before, after) || turned && !mayTurn && set[schema.ConfigKeepUnread] == "" {
 				r.t.Errorf("%s has gone from %v to %v by the last of %q", topic, before, after, r.history[topic])
 			}
 		}

@@ -94,8 +94,8 @@ const markdownValues = `
 | bool | ^true^, ^false^ |
 | count | a whole number |
 | number | a number, with or without a fraction |
-| size | bytes, or a number with ^B^; ^KB^ ^MB^ ^GB^ ^TB^ (powers of 1000); ^KiB^ ^MiB^ ^GiB^ ^TiB^ (powers of 1024). ^0^, ^unlimited^ and ^none^ are 0 |
-| duration | numbers with units: ^500ms^, ^10 s^, ^1h 30m^, ^7 days^. ^0^, ^disabled^, ^unlimited^ and ^none^ are 0 |
+| size | bytes, or a number with ^KB^ ^MB^ ^GB^ ^TB^ (powers of 1000) or ^KiB^ ^MiB^ ^GiB^ ^TiB^ (powers of 1024), with or without the ^B^. Flags and ^/v1^ read sizes and durations alike. ^0^, ^unlimited^ and ^none^ are 0 |
+| duration | numbers with units: ^500ms^, ^1.5 h^, ^1h 30m^, ^7 days^. ^M^ is refused, since it could be minutes or months. ^0^, ^disabled^, ^unlimited^ and ^none^ are 0 |
 | expiry | a duration of up to 2³²−1 seconds; ^never_expire^, ^unlimited^ or ^none^; ^server_default^, ^default^ or ^0^ |
 | list | ^["a", "b"]^ in a file, ^[a, b]^ or ^a,b^ in a variable |
 

@@ -46,7 +46,7 @@ func (e Editor) PlanChange(entry broker.Entry, c Change) (Plan, error) {
 	if err != nil {
 		return p, err
 	}
-	if len(c.Configs) == 0 && c.Added == 0 && !c.replacesSize(t) { // This op has room for all of it at every level, and is not refused as outdated.
+	if len(c.Configs) == 0 && c.Added == 0 && !c.replacesSize(t) && p.Options == to { // This op has room for all of it at every level, and is not refused as outdated.
 		block, _ := codec.NewOptions(c.Options) // optionsAfter has encoded them too.
 		p.operation, p.body = schema.OperationUpdateTopic, schema.UpdateTopicRequest{
 			Stream: galgo.NamedID(entry.Stream.Name), Topic: galgo.NamedID(t.Name), Name: alteration.NameOf(t), Options: block,

@@ -25,6 +25,22 @@ func (o *TopicOptions) unsettledLimits(partitions uint32, optionsKeep bool) Limi
 	return l
 }
 
+// KeepingAsBefore stores ConfigKeepUnread if old has kept unread messages only because of the name of a limit, and these options
+// would not. Views show the switch as on, so a change that does not name it must not turn it.
+func (o TopicOptions) KeepingAsBefore(old *TopicOptions, partitions uint32, optionsKeep bool) TopicOptions {
+	if old.Configs.Get(ConfigKeepUnread) != "" || !old.Limits(partitions, optionsKeep).KeepUnread || o.Limits(partitions, optionsKeep).KeepUnread {
+		return o
+	}
+	kept := o
+	if o.Configs.Get(ConfigKeepUnread) == "" {
+		kept.Configs = o.Configs.withKept(ConfigKeepUnread)
+	}
+	if kept.Configs.CheckSize() != nil { // The previous release has no room for more.
+		return o
+	}
+	return kept
+}
+
 // configuredRetention returns the expiry and the size that the topic's Kafka configs
 // imply. If an option has a different value, a client of another protocol has set it since, and it
 // overrides the config.

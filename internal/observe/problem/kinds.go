@@ -87,7 +87,7 @@ var (
 	ACLsNotEnforced    = advisory("acls_not_enforced", "galgo acl report lists the missing ACLs; add those that are needed, and then run galgo acl enforce")
 	RestoreDelayed     = advisory("restore_delayed", "it continues when the store is back; galgo store check tests the store, and galgo restore cancel ends the restore")
 	RetentionPaused    = advisory("retention_paused", "check that their expiry and size limits keep what you need, then run galgo restore resume-retention")
-	RetentionHeld      = advisory("retention_held", "let it catch up, or delete its offset, the group or the queue if nobody needs it; galgo offset list shows all consumers that delay retention")
+	RetentionHeld      = advisory("retention_held", "let it catch up, or delete the group, the queue or the offset of a single consumer if nobody needs it; galgo offset list shows all consumers that delay retention")
 
 	// With these a standby still protects its source, and the state of another cluster must not hold up the restarts of this one.
 	MirrorTopicDeleted   = advisory("mirror_stopped", MirrorStopped.Next)

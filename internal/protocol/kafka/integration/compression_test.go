@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -76,16 +75,16 @@ func TestWhichBatchesAreStoredCompressed(t *testing.T) {
 		gzip       bool // the option compression_algorithm
 		compressed bool
 	}{
-		"by the producer":               {producer: lz4, compressed: true},
-		"by nobody":                     {producer: none},
-		"against the producer":          {producer: lz4, configs: []string{"compression.type=uncompressed"}},
-		"with another codec":            {producer: lz4, configs: []string{"compression.type=zstd"}, compressed: true},
-		"by the config":                 {producer: none, configs: []string{"compression.type=snappy"}, compressed: true},
-		"by the option":                 {producer: none, gzip: true, compressed: true},
-		"for galgo, by the config":      {configs: []string{"compression.type=zstd"}, compressed: true},
-		"for galgo, by the option":      {gzip: true, compressed: true},
-		"for galgo, against the option": {gzip: true, configs: []string{"compression.type=uncompressed"}},
-		"for galgo, without settings":   {},
+		"by the producer":              {producer: lz4, compressed: true},
+		"by nobody":                    {producer: none},
+		"against the producer":         {producer: lz4, configs: []string{"compression.type=uncompressed"}},
+		"with another codec":           {producer: lz4, configs: []string{"compression.type=zstd"}, compressed: true},
+		"by the config":                {producer: none, configs: []string{"compression.type=snappy"}, compressed: true},
+		"by the option":                {producer: none, gzip: true, compressed: true},
+		"for galgo, by the config":     {configs: []string{"compression.type=zstd"}, compressed: true},
+		"for galgo, by the option":     {gzip: true, compressed: true},
+		"for galgo, by the later name": {gzip: true, configs: []string{"compression.type=uncompressed"}, compressed: true},
+		"for galgo, without settings":  {},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -95,9 +94,6 @@ func TestWhichBatchesAreStoredCompressed(t *testing.T) {
 				if err := n.Client().UpdateTopic(t.Context(), galgo.NamedID("kafka"), galgo.NamedID("t"), "t", gzip); err != nil {
 					t.Fatal(err)
 				}
-			}
-			if marked := strings.Contains(n.Do("GET "+recordsPath, "").Body, "options_without_effect"); marked != (c.gzip && !c.compressed) {
-				t.Errorf("the option is marked as without effect: %v", marked)
 			}
 			sendEvents(t, n, c.producer)
 			wantEvents(t, n, c.compressed)
