@@ -51,11 +51,14 @@ func (l *Links) newHello(to membership.NodeID, channel Channel) hello {
 // acceptor has seen of this node.
 func (l *Links) dialerHandshake(conn net.Conn, to membership.NodeID, channel Channel) (verdict, error) {
 	h := l.newHello(to, channel)
-	v, other, err := l.greet(conn, &h, l.introduceTo(l.peers[to].node()))
+	own := l.introduceTo(l.peers[to].node())
+	v, other, err := l.greet(conn, &h, own)
 	if errors.Is(err, ErrSecondCluster) && l.o.FounderStopped != nil && l.isMember(other.disk) {
 		l.o.FounderStopped(other.Node)
 	}
-	if l.o.Refused != nil && (errors.Is(err, ErrRemoved) || errors.Is(err, ErrNotAdmitted)) && !l.hasRemoved(&other) {
+	// A founder may have formatted its disk since it introduced itself, and been admitted over another connection.
+	isAboutThisDisk := own.disk == l.introduce().disk
+	if l.o.Refused != nil && (errors.Is(err, ErrRemoved) || errors.Is(err, ErrNotAdmitted)) && isAboutThisDisk && !l.hasRemoved(&other) {
 		l.o.Refused(err)
 	}
 	if err != nil {

@@ -91,6 +91,20 @@ func TestHandshakeByDisk(t *testing.T) {
 	}
 }
 
+func TestALateRefusalOfAnEmptyDiskDoesNotStopItsFounder(t *testing.T) {
+	n0, n1 := member(0, 5, "a:1"), member(1, 5, "b:1")
+	dialer := newWith(t, options(0, "a:1", "b:1"), DiskID{}, Table{})
+	dialer.o.HasQuorum = func() bool { // It is called after the introduction has taken the id.
+		dialer.SetDisk(n0.Disk)
+		return false
+	}
+	dialer.o.Refused = func(err error) { t.Errorf("the node is told to stop: %v", err) }
+	_, dialed, _ := shakeOver(t, dialer, newWith(t, options(1, "a:1", "b:1"), n1.Disk, tableOf(10, n0, n1)), Control, nil)
+	if !errors.Is(dialed, ErrNotAdmitted) {
+		t.Errorf("the dialer gets %v", dialed)
+	}
+}
+
 // A node that knows nothing of a new one dials it at the announced address. A removal closes the connections, and the
 // node id then serves another disk.
 func TestPeersComeAndGo(t *testing.T) {
