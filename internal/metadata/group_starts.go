@@ -175,7 +175,7 @@ func (s *state) moveGroupStart(c StartChange) Output {
 	}
 	key := keyOfTopic(p.Stream, p.Topic).group(c.Group)
 	g, exists := cow.Get(s.groups.records, key)
-	if exists {
+	if exists && (g.hasBegun() || s.size() < StateMax-growthMax) {
 		s.groups.noteBeginning(g, s.timestamp)
 	}
 	old, isKept := cow.Get(s.groups.starts.lists, key)

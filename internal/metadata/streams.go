@@ -120,10 +120,6 @@ func (s *state) purge(t *Topic, changes []Change) []Change {
 	s.consumers.forgetTopic(t)
 	changes = s.catalog.purge(t, s.level, changes)
 	s.rewindSubscriptions(t)
-	if _, settled := t.Options.SettledHashes(); settled { // No key is left that a new one could disagree with.
-		purged, _ := cow.Get(s.catalog.topics, t.key())
-		changes = append(changes, s.replaceOptions(purged, purged.Options.WithoutSettledHashes())...)
-	}
 	return changes
 }
 

@@ -63,7 +63,7 @@ func (e Editor) PlanGrowth(t broker.Entry, added uint32, nodes metadata.Requeste
 
 func (e Editor) planAlteration(entry broker.Entry, a metadata.TopicAlteration) (p Plan, err error) {
 	t, view := entry.Topic, e.Conn.View()
-	a.To = a.To.KeepingAsBefore(&a.From, a.Partitions, e.Conn.Options().Topics.KeepUnread)
+	a.To = a.To.KeepingAsBefore(&a.From, a.Partitions, a.Added, e.Conn.Options().Topics.KeepUnread)
 	p.Name, p.Added, p.Options = entry.FullName(), a.Added, a.To
 	if view.IsRestoring(t) { // The error is final, as in the other protocols.
 		return p, galgo.Errorf(galgo.CodeError, "topic %.249q: %s: %s", p.Name, broker.RestoringReason, broker.RestoringAdvice)

@@ -55,6 +55,7 @@ func (e Editor) PlanChange(entry broker.Entry, c Change) (Plan, error) {
 		err = e.Conn.View().Level().Require(schema.WholeChanges)
 	}
 	if err == nil {
+		alteration.To = p.Options
 		err = e.checkUnits(t, c, alteration)
 	}
 	return p, err

@@ -27,8 +27,8 @@ func (o *TopicOptions) unsettledLimits(partitions uint32, optionsKeep bool) Limi
 
 // KeepingAsBefore stores ConfigKeepUnread if old has kept unread messages only because of the name of a limit, and these options
 // would not. Views show the switch as on, so a change that does not name it must not turn it.
-func (o TopicOptions) KeepingAsBefore(old *TopicOptions, partitions uint32, optionsKeep bool) TopicOptions {
-	if old.Configs.Get(ConfigKeepUnread) != "" || !old.Limits(partitions, optionsKeep).KeepUnread || o.Limits(partitions, optionsKeep).KeepUnread {
+func (o TopicOptions) KeepingAsBefore(old *TopicOptions, partitions, added uint32, optionsKeep bool) TopicOptions {
+	if old.Configs.Get(ConfigKeepUnread) != "" || !old.Limits(partitions, optionsKeep).KeepUnread || o.Limits(partitions+added, optionsKeep).KeepUnread {
 		return o
 	}
 	kept := o
