@@ -254,14 +254,3 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 func topicPurge(ctx context.Context, e *env, yes bool, args []string) error {
 	return e.confirmOnTopic(ctx, yes, args, onlyContent, "Topic %s of stream %s is empty.", (*client.Client).PurgeTopic)
 }
-
-// onTopic calls change with the topic that the first two arguments name, and prints done.
-func (e *env) onTopic(ctx context.Context, args []string, done string, change func(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error) error {
-	return e.inTopic(ctx, args, func(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
-		if err := change(ctx, c, stream, topic); err != nil {
-			return err
-		}
-		e.say(done, argumentFor(topic), argumentFor(stream))
-		return nil
-	})
-}
