@@ -57,6 +57,7 @@ func warnOfConfigsWithoutEffect(ctx context.Context, e *env, c *client.Client, s
 		}
 	}
 }
+
 // declare creates the topic with a full name as a Kafka client would.
 func (f *topicCreation) declare(ctx context.Context, e *env, c *client.Client, name string, spec client.TopicSpec) error {
 	configs, err := f.configs(nil)
