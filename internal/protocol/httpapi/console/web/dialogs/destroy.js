@@ -1,6 +1,6 @@
 // Actions that cannot be undone. They name what is lost as of now, and want the name typed.
 
-import { get, listTopics, purge, remove } from '../api/actions.js';
+import { get, listTopics, purge, remove, withQuery } from '../api/actions.js';
 import { useData } from '../api/changes.js';
 import { go, href } from '../lib/address.js';
 import { contents, count, label } from '../lib/format.js';
@@ -10,6 +10,7 @@ import { html } from '../lib/view.js';
 import { Button } from '../ui/controls.js';
 import { ActionDialog, opens } from '../ui/dialog.js';
 import { Notice, tell } from '../ui/notice.js';
+import { pageSize } from '../ui/table.js';
 
 const messages = (thing) => `${contents(thing)[0]} (${contents(thing)[1]})`;
 
@@ -64,7 +65,8 @@ function Purge({ kind, thing }) {
 
 /** For a stream or a topic. */
 export function DestroyButtons({ kind, thing }) {
-  const ofStream = useData(kind === 'stream' ? listTopics(thing) : undefined, ['metadata']);
+  // This is the page that the stream shows anyway. The server refuses for a protected topic beyond it.
+  const ofStream = useData(kind === 'stream' ? withQuery(listTopics(thing), { limit: pageSize }) : undefined, ['metadata']);
   const guarded = kind === 'stream' ? !ofStream.stale && ofStream.data?.topics.find((topic) => topic.protected) : thing.protected && thing;
   const barred = guarded ? `${label(topicTitle(guarded))} is protected. ${liftProtection}.` : undefined;
   const button = ([text, dialog]) => html`

@@ -10,7 +10,7 @@ import { ShowCommand } from './dialog.js';
 import { Icon } from './icon.js';
 import { Loaded } from './notice.js';
 
-const pageSize = 50;
+export const pageSize = 50;
 const typingPause = 200;
 
 /** Has a click anywhere in a row follow its link, unless the user selects text. */
