@@ -132,7 +132,7 @@ func TestEachTransportAnswersRecordedFramesAlike(t *testing.T) {
 				got, want = got[wire.HeaderSize-60:wire.HeaderSize], want[wire.HeaderSize-60:wire.HeaderSize]
 			}
 			if !bytes.Equal(got, want) {
-				t.Errorf("%s: answered by %d bytes, over TCP by %d, or by others", name, len(got), len(want))
+				t.Errorf("%s: answered by %.400x, and over TCP by %.400x", name, got, want)
 			}
 		}
 	})
