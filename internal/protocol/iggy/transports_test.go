@@ -143,7 +143,7 @@ func TestEachTransportAnswersRecordedFramesAlike(t *testing.T) {
 func withoutOps(answer []byte) []byte {
 	b := slices.Clone(answer)
 	clear(b[144:152])
-	clear(b[176:192])
+	clear(b[176:200]) // The time too, because the clock of the test counts the same ops.
 	if h, err := wire.DecodeReplyHeader(b); err == nil && h.Operation == wire.OperationRegister && len(b) > wire.HeaderSize+16 {
 		clear(b[wire.HeaderSize+8 : wire.HeaderSize+16]) // the session
 	}

@@ -59,13 +59,14 @@ func TestBacklogIsReadAhead(t *testing.T) {
 	fetch := func(c *kafkatest.Conn, offset int64) kmsg.Response {
 		q := fetchOf(offset)
 		q.Topics[0].Partitions[0].PartitionMaxBytes = backlogBatch * 5 / 4
-		defer listed(c, -1) // It is served after the read-ahead.
 		return c.Ask(q)
 	}
 	admin.until("the batches have left the memory", func() bool { fetch(n.Dial(), 6); return d.count.Load() > 0 })
 	for offset, want := range []int64{1, 2, 1, 1} {
 		d.count.Store(0)
-		if wantFetched(t, fetch(c, int64(offset)), "p0 1 of 0..12"); d.count.Load() != want {
+		wantFetched(t, fetch(c, int64(offset)), "p0 1 of 0..12")
+		admin.until("the next batch is read ahead", func() bool { return d.count.Load() >= want })
+		if d.count.Load() != want {
 			t.Errorf("the fetch of offset %d has read %d batches, want %d", offset, d.count.Load(), want)
 		}
 	}
