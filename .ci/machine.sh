@@ -6,6 +6,7 @@
 declare -A conda_directory=(
 	[shellcheck]=linters-1 [actionlint]=linters-1 [helm]=helm-4 [weed]=seaweedfs-4 [rclone]=rclone-1
 	[kubectl]=kubernetes-1.34 [kube-apiserver]=kubernetes-1.34 [etcd]=kubernetes-1.34 [ruff]=python-linters-1 [mypy]=python-linters-1
+	[python3.13]=python-3.13
 )
 declare -A conda_packages=(
 	[linters-1]='actionlint=1.7.12 shellcheck=0.11.0'
@@ -15,8 +16,9 @@ declare -A conda_packages=(
 	[seaweedfs-4]=seaweedfs=4
 	[rclone-1]=rclone=1
 	[rust-1]=rust=1
+	[python-3.13]=python=3.13
 )
-PATH=$cache/linters-1/bin:$cache/helm-4/bin:$cache/kubernetes-1.34/bin:$PATH
+PATH=$cache/python-3.13/alone:$cache/linters-1/bin:$cache/helm-4/bin:$cache/kubernetes-1.34/bin:$PATH
 PATH+=:$cache/promtool/usr/bin:$cache/rclone-1/bin:$cache/seaweedfs-4/bin:$cache/rust-1/bin:/usr/sbin
 PATH+=:$cache/python-linters-1/bin # Last, because it has a Python too, which must not replace that of the machine.
 
@@ -27,7 +29,6 @@ declare -A debian_packages=(
 	[mkfs.ext4]=e2fsprogs [mkfs.xfs]=xfsprogs [mkfs.btrfs]=btrfs-progs
 	[runc]=runc [mmdebstrap]='mmdebstrap debian-archive-keyring' [skopeo]=skopeo [umoci]=umoci [qemu-aarch64-static]=qemu-user-static
 	[chromium]='chromium fonts-inter fonts-jetbrains-mono'
-	[venv]=python3-venv [npm]=npm [javac]=default-jdk-headless [mvn]=maven
 )
 
 # What the kernel or the user's rights must allow, and no installation can provide. The function allows_NAME tries it.
@@ -47,7 +48,9 @@ is_root() { [ "$(id -u)" = 0 ]; }
 
 has() {
 	case $1 in
-	venv) python3 -c 'import ensurepip' ;;
+	python3.15) python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 15))' ;;
+	node26) type npm && node -e 'process.exit(+(parseInt(process.versions.node) < 26))' ;;
+	java25) javac --release 25 --version ;;
 	chromium) type "${TEST_CHROMIUM:-chromium}" ;;
 	*) type "$1" ;;
 	esac >/dev/null 2>&1
@@ -83,6 +86,10 @@ install_from_conda() {
 		read -ra packages <<<"${conda_packages[$dir]}"
 		rm -rf "${cache:?}/$dir"
 		micromamba create -y -q -p "$cache/$dir" -c conda-forge "${packages[@]}"
+		if [ "$program" = python3.13 ]; then # Only Iggy's SDK needs it, so its python3 stays off the PATH.
+			mkdir "$cache/$dir/alone"
+			ln -s ../bin/python3.13 "$cache/$dir/alone"
+		fi
 		touch "$cache/$dir/complete"
 	done
 }
@@ -93,7 +100,7 @@ provide_programs() {
 	if has micromamba; then install_from_conda "$@"; fi
 	absent=$(missing go "$@")
 	if [ -n "$absent" ]; then
-		echo "These parts need ${absent//$'\n'/ }. Put them on the PATH, or run this as root on Debian with micromamba, which installs them." >&2
+		echo "These parts need ${absent//$'\n'/ }. Put them on the PATH. As root on Debian with micromamba, this installs all but Go, Python 3.15, Node, Java and Maven." >&2
 		return 1
 	fi
 	export TEST_KUBERNETES=required TEST_S3=required TEST_PROMTOOL=required TEST_PAGES=required

@@ -25,19 +25,19 @@ END
 for_short_tests='curl jq kcat helm rclone ip network mkfs.ext4 mkfs.xfs mkfs.btrfs filesystems cgroup'
 declare -A needs=(
 	[format]='shellcheck actionlint'
-	[lint]='npm ruff mypy'
+	[lint]='node26 ruff mypy'
 	[test]=$for_short_tests
 	[tests]="$for_short_tests openssl promtool weed kubectl kube-apiserver etcd"
-	[openapi]=venv
-	[console]='npm chromium curl'
+	[openapi]=python3.15
+	[console]='node26 chromium curl'
 	[race]='gcc rclone weed promtool'
 	[upgrade]='helm ip network'
-	[kafka]='venv javac mvn'
-	[iggy]='venv javac mvn npm gcc cargo'
+	[kafka]='python3.15 java25 mvn'
+	[iggy]='python3.13 java25 mvn node26 gcc cargo'
 	[count]=valgrind
 	[packages]='runc mmdebstrap skopeo umoci qemu-aarch64-static packages'
-	[fixtures]='venv npm'
-	[chaos]='venv ip network'
+	[fixtures]='python3.15 node26'
+	[chaos]='python3.13 ip network'
 )
 
 part_format() {

@@ -2,19 +2,19 @@
 // dependency of galgo. bench/README.md says how they are run.
 module galgo/bench
 
-go 1.26.0
+go 1.27.0
 
 replace galgo => ../
 
 require (
 	galgo v0.0.0-00010101000000-000000000000
-	github.com/twmb/franz-go v1.22.4
+	github.com/twmb/franz-go v1.22.6
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/twmb/franz-go/pkg/kmsg v1.15.3
 	golang.org/x/sys v0.51.0
 )
 
 require (
-	github.com/klauspost/compress v1.20.5 // indirect
-	github.com/pierrec/lz4/v4 v4.1.34 // indirect
+	github.com/klauspost/compress v1.21.1 // indirect
+	github.com/pierrec/lz4/v4 v4.2.1 // indirect
 )

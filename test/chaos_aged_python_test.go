@@ -23,7 +23,7 @@ func installPythonClients(t *testing.T) string {
 	}
 	dir := filepath.Join(cache, "aged")
 	if _, err := os.Stat(dir + "/bin/pip"); err != nil {
-		check(t, filesystemTool("python3", "-m", "venv", dir))
+		check(t, filesystemTool("python3.13", "-m", "venv", dir)) // Iggy's SDK has no wheels for a later one.
 	}
 	check(t, filesystemTool(dir+"/bin/pip", "install", "--quiet", "--requirement", "testdata/aged/requirements.txt"))
 	return dir + "/bin/python"

@@ -4,7 +4,7 @@
 //	go tool -modfile=tools/go.mod staticcheck ./...
 module galgo/tools
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	golang.org/x/exp/cmd/apidiff

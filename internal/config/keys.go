@@ -85,10 +85,11 @@ var sections = func() map[string]bool {
 
 // section returns the table of a key: tcp.tls for tcp.tls.enabled, and "" for a key without one.
 func section(name string) string {
-	if i := strings.LastIndexByte(name, '.'); i >= 0 {
-		return name[:i]
+	section, _, found := strings.CutLast(name, ".")
+	if !found {
+		return ""
 	}
-	return ""
+	return section
 }
 
 // leaf returns the name of a key within its section.

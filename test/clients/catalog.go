@@ -28,6 +28,9 @@ type published struct {
 	sizes      []int  // the cluster sizes to test
 }
 
+// pythonForIggy is the newest Python for which Iggy's SDK has wheels.
+const pythonForIggy = "python3.13"
+
 var mavenBuild = [][]string{{"mvn", "--quiet", "--batch-mode", "compile", "dependency:copy-dependencies"}}
 
 // catalog is all clients, in the order of the table.
@@ -41,7 +44,7 @@ func catalog() (all []*published) {
 	}
 	python := published{
 		language: "Python", transports: "tcp tls ws wss quic http",
-		build: [][]string{{"python3", "-m", "venv", "."}, {"bin/pip", "install", "--quiet", "--requirement", "requirements.txt"}},
+		build: [][]string{{pythonForIggy, "-m", "venv", "."}, {"bin/pip", "install", "--quiet", "--requirement", "requirements.txt"}},
 		run:   []string{"bin/python", "client.py"},
 	}
 	add(python, "0.9.0")

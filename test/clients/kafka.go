@@ -30,10 +30,10 @@ func kafkaCatalog() []*published {
 	}
 	return []*published{
 		{
-			language: "franz-go", version: "1.22.4", transports: transports, kafka: "go",
+			language: "franz-go", version: "1.22.6", transports: transports, kafka: "go",
 			build: [][]string{{"go", "build", "-o", "client", "."}}, run: []string{"./client"},
 		},
-		python("confluent-kafka", "2.16.2"), python("kafka-python", "3.0.13"), java("4.1.1"), java("3.9.1"),
+		python("confluent-kafka", "2.16.2"), python("kafka-python", "3.0.13"), java("4.4.0"), java("3.9.1"),
 	}
 }
 

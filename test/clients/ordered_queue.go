@@ -17,9 +17,9 @@ import (
 // orderedSenders are the programs in kafka/ordered. Each takes an address, jobs such as key-3:1 with commas between them, and
 // topics. It sends each job to each topic under its key, waits for the result, and prints "refused TOPIC WHY" for a failure.
 var orderedSenders = &published{
-	language: "ordered-senders", version: "4.1.1", kafka: "ordered",
+	language: "ordered-senders", version: "4.4.0", kafka: "ordered",
 	build: slices.Concat(mavenBuild, [][]string{
-		{"python3", "-m", "venv", "."}, {"bin/pip", "install", "--quiet", "confluent-kafka==2.16.2", "apache-iggy==0.9.0"},
+		{pythonForIggy, "-m", "venv", "."}, {"bin/pip", "install", "--quiet", "confluent-kafka==2.16.2", "apache-iggy==0.9.0"},
 		{"npm", "install", "--no-audit", "--no-fund", "kafkajs@2.2.4"},
 	}),
 }

@@ -154,7 +154,7 @@ func TestFixtureForVitestAndJest(t *testing.T) {
 	p.write("package.json", "{}")
 	p.sh(strings.ReplaceAll(documented(t, testsPage, "npm install"), "linux", runtime.GOOS))
 	contains(t, p.sh("npx --no galgo version"), "galgo "+version)
-	p.sh("npm install --save-dev --ignore-scripts vitest@4.1.12 jest@30.5.2 kafkajs@2.2.4 @kafkajs/confluent-schema-registry@3.6.1")
+	p.sh("npm install --save-dev --ignore-scripts vitest@5.1.2 jest@30.5.2 kafkajs@2.2.4 @kafkajs/confluent-schema-registry@4.1.0")
 
 	example := p.example("js")
 	p.write("vitest.config.mjs", "export default { test: { globalSetup: 'galgo/setup' } };")

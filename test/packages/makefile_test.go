@@ -15,7 +15,7 @@ func inEmptyModule(t *testing.T) {
 	t.Setenv("MAKEFLAGS", "") // has the variables that make test-packages was given
 	t.Setenv("GOTOOLCHAIN", "local")
 	write(t, "Makefile", makefile)
-	write(t, "go.mod", "module galgo\n\ngo 1.26.0\n\ntoolchain go1.26.99\n")
+	write(t, "go.mod", "module galgo\n\ngo 1.27.0\n\ntoolchain go1.27.99\n")
 	write(t, "internal/cli/run.go", "package cli\n\nvar Version = \"0.3.0-dev\"\n")
 }
 
@@ -34,12 +34,12 @@ func TestOutdatedNamesANewerPatchOfGo(t *testing.T) {
 		}
 		write(t, filepath.Join(dir, "list"), list)
 	}
-	publish("1.26.99") // later than the Go that runs this, which counts as published
-	publish("1.27.1")
+	publish("1.27.99") // later than the Go that runs this, which counts as published
+	publish("1.28.1")
 	run(t, "make", "outdated")
-	publish("1.26.100")
+	publish("1.27.100")
 	_, err := try("make", "outdated")
-	contains(t, fmt.Sprint(err), "toolchain go1.26.99, newest patch go1.26.100")
+	contains(t, fmt.Sprint(err), "toolchain go1.27.99, newest patch go1.27.100")
 }
 
 func TestVersionFollowsGit(t *testing.T) {

@@ -28,7 +28,7 @@ Version: %s
 Summary: A server for Kafka's clients with a schema registry, and its fixture for pytest
 License-Expression: %s
 License-File: LICENSE
-Requires-Python: >=3.10
+Requires-Python: >=3.15
 Classifier: Framework :: Pytest
 Classifier: Typing :: Typed
 Description-Content-Type: text/markdown

@@ -5,12 +5,12 @@ import (
 	"maps"
 	"math/big"
 	"slices"
+	"uuid"
 
 	"github.com/go-faster/jx"
 	"github.com/twmb/avro"
 	"github.com/twmb/avro/atype"
 
-	"galgo/internal/message/codec"
 	"galgo/internal/message/jsonscan"
 )
 
@@ -138,7 +138,7 @@ func (o *avroOutput) scalar(t *AvroType, value any) {
 	case []byte:
 		o.bytes(value)
 	case [16]byte:
-		o.Str(codec.FormatUUID(value))
+		o.Str(uuid.UUID(value).String())
 	case *big.Rat:
 		o.number(value.FloatString(t.scale))
 	case avro.Duration:

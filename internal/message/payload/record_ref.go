@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"uuid"
 
 	"galgo"
-	"galgo/internal/message/codec"
 )
 
 // Ref is how a key or a value of a topic names its schema: by an id, or else by a GUID.
@@ -31,7 +31,7 @@ func (r Ref) Subject() string { return SubjectOf(r.Topic, r.IsKey) }
 
 func (r Ref) String() string {
 	if r.ID == 0 {
-		return "schema GUID " + codec.FormatUUID(r.GUID)
+		return "schema GUID " + uuid.UUID(r.GUID).String()
 	}
 	return fmt.Sprint("schema id ", r.ID)
 }

@@ -13,11 +13,10 @@ import (
 	"regexp"
 	"strings"
 	"time"
+	"uuid"
 
 	"github.com/twmb/franz-go/pkg/sr"
 	"golang.org/x/time/rate"
-
-	"galgo/internal/message/codec"
 )
 
 // requestsPerSecond limits the requests for all schemas.
@@ -142,7 +141,7 @@ func (c *registryClient) get(ctx context.Context, path string, into any) error {
 func (c *registryClient) root(ctx context.Context, ref Ref) (root sr.SubjectSchema, err error) {
 	path := fmt.Sprint("/schemas/ids/", ref.ID)
 	if ref.ID == 0 {
-		path = "/schemas/guids/" + codec.FormatUUID(ref.GUID)
+		path = "/schemas/guids/" + uuid.UUID(ref.GUID).String()
 	} else if ref.Topic != "" {
 		ofSubject := sr.WithParams(ctx, sr.Subject(ref.Subject()))
 		if err = c.get(ofSubject, path, &root); err == nil && root.Subject == "" && len(root.References) > 0 {

@@ -6,8 +6,7 @@ import (
 	"encoding/hex"
 	"math"
 	"strings"
-
-	"galgo/internal/message/codec"
+	"uuid"
 )
 
 // Limits of a definition. Apply checks them, so they may change only with a new level.
@@ -73,7 +72,7 @@ func (d *Definition) Check() error {
 type Hash [16]byte
 
 // String returns the hash in the form of a UUID.
-func (h Hash) String() string { return codec.FormatUUID(h) }
+func (h Hash) String() string { return uuid.UUID(h).String() }
 
 // ParseHash reads what String returns.
 func ParseHash(text string) (_ Hash, ok bool) {

@@ -33,13 +33,13 @@ func (f stagedFile) name() string {
 // parseStaged parses the name of a file in dir. It accepts only what stagedFile.name produces.
 func parseStaged(dir, name string) (f stagedFile, ok bool) {
 	stem, ok := strings.CutSuffix(name, stagedSuffix)
-	dot := strings.LastIndexByte(stem, '.')
-	if !ok || dot < 0 {
+	target, span, found := strings.CutLast(stem, ".")
+	if !ok || !found {
 		return f, false
 	}
-	f.target = path.Join(dir, stem[:dot])
-	_, err := fmt.Sscanf(stem[dot+1:], "%d-%d", &f.from, &f.to)
-	_, ours := ParseName(stem[:dot])
+	f.target = path.Join(dir, target)
+	_, err := fmt.Sscanf(span, "%d-%d", &f.from, &f.to)
+	_, ours := ParseName(target)
 	return f, err == nil && ours && f.from <= f.to && f.name() == path.Join(dir, name)
 }
 
