@@ -137,9 +137,10 @@ func (g *shareGroup) seekQueue(r *request, item kmsg.AlterShareGroupOffsetsReque
 	}
 	var changes []dispatch.Change
 	if !d.failed() {
+		existed := r.conn.View().Queues().Has(t.Stream, t.ID, g.name)
 		q, refusal := ensureQueue(r, g.name, t)
 		d, result.TopicID = refusal, topicID(t)
-		if !d.failed() {
+		if !d.failed() && (existed || q.Creator != r.session.Actor) { // Whoever may create a queue may choose its start.
 			d = g.checkReset(r, t, q, item.Partitions)
 		}
 		if !d.failed() {
@@ -175,8 +176,8 @@ func seekTarget(r *request, p *metadata.Partition, start uint64) uint64 {
 	return to
 }
 
-// checkReset keeps a reader from changing the jobs in the queue of another user. Kafka asks only for Read, which every worker
-// has. That stays enough in a share group that the user has made, and for a reset that changes no job.
+// checkReset keeps a reader from changing jobs that it has not received. Kafka asks only for Read, which every worker
+// has. That stays enough for a reset that changes no job.
 func (g *shareGroup) checkReset(r *request, t *metadata.Topic, q *queues.Queue, starts []kmsg.AlterShareGroupOffsetsRequestTopicPartition) apiError {
 	changesJobs := func(start kmsg.AlterShareGroupOffsetsRequestTopicPartition) bool {
 		p, exists := g.view.Partition(t, uint32(start.Partition))
@@ -186,13 +187,13 @@ func (g *shareGroup) checkReset(r *request, t *metadata.Topic, q *queues.Queue, 
 		status := g.seen[p.Group] // It has no epoch if the partition is unavailable.
 		return status.Epoch == 0 || status.IsUsed() || status.Failed > 0 || uint64(start.StartOffset) > p.EpochBase()
 	}
-	if q.Creator == r.session.Actor || !slices.ContainsFunc(starts, changesJobs) {
+	if !slices.ContainsFunc(starts, changesJobs) {
 		return apiError{}
 	}
 	err := r.conn.View().AuthorizeQueueManager(r.session.Actor, policy.ACLDelete, t, q.Name)
 	if err != nil {
 		r.refuseGroup(q.Name)
-		return newAPIError(kerr.GroupAuthorizationFailed, "another user has created the share group, and %s", detailOf(err))
+		return newAPIError(kerr.GroupAuthorizationFailed, "the reset would skip or repeat jobs, and %s", detailOf(err))
 	}
 	return apiError{}
 }

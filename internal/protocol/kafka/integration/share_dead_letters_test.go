@@ -106,3 +106,13 @@ func TestAReaderDestroysNoShareGroup(t *testing.T) {
 	c.code(reader.delete("crew"), kerr.GroupAuthorizationFailed)
 	reader.worker().takes("0-9#1", 100)
 }
+
+func TestAWorkerChoosesTheStartOfItsQueueAndThenSkipsNoJob(t *testing.T) {
+	c := startShareGroup(t)
+	mailer := c.with("mailer")
+	_, err := c.own.Admin().GrantRole(t.Context(), "mailer", client.RoleGrant{Role: "worker", Topics: []string{crewTopic}, Groups: []string{"crew"}})
+	c.ok(err)
+	mailer.succeeds(shareSeekOf("crew", crewTopic, 3))
+	mailer.fails(shareSeekOf("crew", crewTopic, 7), kerr.GroupAuthorizationFailed)
+	mailer.worker().takes("3-9#1", 100)
+}
