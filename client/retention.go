@@ -19,8 +19,6 @@ type TopicRetention struct {
 	KafkaConfigs []KafkaConfig `json:"kafka_configs,omitempty"`
 	// Settings has each setting once: those that are set, and then the defaults that do something.
 	Settings []TopicSetting `json:"settings,omitempty"`
-	// WithoutEffect is empty, because Settings leaves out what has no effect.
-	WithoutEffect []string `json:"options_without_effect,omitempty"`
 	// Compaction is nil unless the topic is compacted.
 	Compaction *TopicCompaction `json:"compaction,omitempty"`
 	// Hidden is nil unless transactions keep stored messages from readers.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"galgo"
 	"galgo/client"
@@ -125,14 +126,26 @@ func (t *topicChange) makeInSteps(ctx context.Context) (err error) {
 	return err
 }
 
+// setsLimit reports whether the change sets a limit of retention, under Kafka's name or Iggy's.
+func (t *topicChange) setsLimit() bool {
+	return t.Configs[schema.ConfigRetentionMs] != nil || t.Configs[schema.ConfigRetentionBytes] != nil ||
+		slices.ContainsFunc(t.Options, func(o galgo.Header) bool {
+			return o.Key.String() == galgo.OptionMessageExpiry || o.Key.String() == galgo.OptionMaxTopicSize
+		})
+}
+
 // warn says where a change that was made has less effect than it seems, or more.
 func (t *topicChange) warn(ctx context.Context) {
 	stream, topic := t.ids()
-	warnOfConfigsWithoutEffect(ctx, t.e, t.c, stream, topic, t.Configs)
-	warnOfKeptMessages(ctx, t.e, t.c, stream, topic, t.Options)
-	warnOfHolders(ctx, t.e, t.c, stream, topic, changedLimits{age: t.Configs[schema.ConfigRetentionMs] != nil, size: t.Configs[schema.ConfigRetentionBytes] != nil})
+	limited, cancel := context.WithTimeout(ctx, diagnoseTimeout)
+	defer cancel()
+	stored, _ := t.c.TopicRetention(limited, stream, topic) // The change has succeeded in any case.
+	warnOfConfigsWithoutEffect(t.e, stored, t.Configs)
+	if t.setsLimit() {
+		warnOfHolders(ctx, t.e, t.c, stream, topic, stored)
+	}
 	if t.Name == "" {
-		all, _ := queuesOfTopic(ctx, t.c, stream, topic) // The change has succeeded in any case.
+		all, _ := queuesOfTopic(ctx, t.c, stream, topic)
 		for _, q := range all {
 			warnOfCompaction(t.e, &q)
 		}

@@ -42,11 +42,7 @@ func (s *topicSettings) configs(deleted []string) (map[string]*string, error) {
 }
 
 // warnOfConfigsWithoutEffect names what no view will show.
-func warnOfConfigsWithoutEffect(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier, configs map[string]*string) {
-	if len(configs) == 0 {
-		return
-	}
-	stored, _ := c.TopicRetention(ctx, stream, topic) // The change is made, whatever happens here.
+func warnOfConfigsWithoutEffect(e *env, stored client.TopicRetention, configs map[string]*string) {
 	for _, config := range stored.KafkaConfigs {
 		switch {
 		case configs[config.Name] == nil, config.HasEffect:
@@ -82,7 +78,10 @@ func (f *topicCreation) declare(ctx context.Context, e *env, c *client.Client, n
 		return err
 	}
 	ref, _ := c.FindTopic(ctx, name) // Only the warnings need it.
-	warnOfConfigsWithoutEffect(ctx, e, c, galgo.NamedID(ref.Stream), galgo.NamedID(ref.Topic), configs)
+	if len(configs) > 0 {
+		stored, _ := c.TopicRetention(ctx, galgo.NamedID(ref.Stream), galgo.NamedID(ref.Topic))
+		warnOfConfigsWithoutEffect(e, stored, configs)
+	}
 	if has, err := c.Admin().TopicReplicas(ctx, galgo.NamedID(ref.Stream), galgo.NamedID(ref.Topic)); err == nil && has.Replicas < int(factor) {
 		e.say("Warning: the topic has %s, not %d, because there are too few nodes. Only a server for development accepts that.", human.Count(uint64(has.Replicas), "replica"), factor)
 	}

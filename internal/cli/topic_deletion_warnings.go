@@ -34,28 +34,11 @@ func mayConcern(p client.Problem, stream, topic galgo.Identifier) bool {
 		slices.ContainsFunc(p.Topics, func(t client.ProblemTopic) bool { return mayBe(stream, t.Stream) && mayBe(topic, t.Name) })
 }
 
-// warnOfKeptMessages says why a new limit of retention may free nothing.
-func warnOfKeptMessages(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier, options []galgo.Header) {
-	has := func(key string) bool {
-		return slices.ContainsFunc(options, func(o galgo.Header) bool { return o.Key.String() == key })
-	}
-	warnOfHolders(ctx, e, c, stream, topic, changedLimits{age: has(galgo.OptionMessageExpiry), size: has(galgo.OptionMaxTopicSize)})
-}
-
-// changedLimits says which limits of retention an update has set, as options or as Kafka's configs.
-type changedLimits struct {
-	age, size bool
-}
-
-func warnOfHolders(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier, changed changedLimits) {
-	if !changed.age && !changed.size {
-		return
-	}
+// warnOfHolders says why a new limit of retention may free nothing, or more than was meant.
+func warnOfHolders(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier, r client.TopicRetention) {
 	warnOfUnavailable(ctx, e, c, stream, topic)
 	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
 	defer cancel()
-	// The update has succeeded, whatever happens here.
-	r, _ := c.TopicRetention(ctx, stream, topic)
 	if isSet(r.Settings, galgo.OptionProtected) {
 		e.say("Warning: The topic is protected, but its retention still deletes the messages that the new limit does not keep.")
 	}

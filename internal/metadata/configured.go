@@ -154,7 +154,7 @@ func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 		old, _ = m.s.catalog.topic(stream, topic)
 	}
 	t := *old
-	t.Options = m.s.settled(a.To.DeclaringHash(&a.From, m.s.level), t.Partitions)
+	t.Options = m.s.normalized(a.To.DeclaringHash(&a.From, m.s.level), t.Partitions)
 	m.s.catalog.putTopic(&t)
 	res.changes = append(res.changes, Change{Kind: TopicUpdated, Stream: t.Stream, Topic: t.ID})
 	return res

@@ -125,7 +125,7 @@ func (s *state) putMirroredTopic(mirror uint64, c *mirrors.PutTopic, placed topi
 		changes = append(changes, s.catalog.addPartitions(&t, 1, s.timestamp, s.revision)...)
 	}
 	s.addPlaced(changes, placed)
-	t.OffsetEpoch, t.Options = old.OffsetEpoch, s.settled(c.To, t.Partitions)
+	t.OffsetEpoch, t.Options = old.OffsetEpoch, s.normalized(c.To, t.Partitions)
 	s.catalog.putTopic(&t)
 	if len(c.Epochs) > 0 {
 		s.groups.reassign(&t, s.level)

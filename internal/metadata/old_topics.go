@@ -38,8 +38,8 @@ func (t *Topic) storeOldRules() {
 	t.Options.Configs, t.hasOldRules = t.Options.Configs.WithKeptRules(), false
 }
 
-// settled returns options as the level stores them. Those of an op that was planned before the raise keep their meaning.
-func (s *state) settled(o schema.TopicOptions, partitions uint32) schema.TopicOptions {
+// normalized returns options as the level stores them. Those of an op that was planned before the raise keep their meaning.
+func (s *state) normalized(o schema.TopicOptions, partitions uint32) schema.TopicOptions {
 	if !s.level.Has(schema.OneRetention) {
 		return o
 	}

@@ -283,9 +283,9 @@ func (s *state) openRestored() {
 	cow.Each(s.restore.topics, func(key topicKey, _ struct{}) bool {
 		t, _ := cow.Get(s.catalog.topics, key)
 		if s.level.Has(schema.OneRetention) { // An old limit of size has its meaning only with all partitions.
-			settled := *t
-			settled.Options = t.Options.Upgraded(t.Partitions, true)
-			s.catalog.putTopic(&settled)
+			normalized := *t
+			normalized.Options = t.Options.Upgraded(t.Partitions, true)
+			s.catalog.putTopic(&normalized)
 		}
 		if deletesMessages(t) {
 			cow.Set(&rt.paused, key, struct{}{})

@@ -31,7 +31,7 @@ func (m *Machine) createTopic(c call, req newTopic, partitionsMax uint32) result
 	}
 	t := &Topic{
 		Stream: owner.ID, ID: s.catalog.lowestFreeTopic(owner), Name: req.Name,
-		CreatedAt: c.timestamp, CreatedOp: s.createdOp(), Options: s.settled(req.Options, req.Partitions), hasOldRules: s.level < schema.Level5,
+		CreatedAt: c.timestamp, CreatedOp: s.createdOp(), Options: s.normalized(req.Options, req.Partitions), hasOldRules: s.level < schema.Level5,
 	}
 	stream := *owner
 	stream.Topics++

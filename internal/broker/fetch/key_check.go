@@ -3,7 +3,6 @@ package fetch
 import (
 	"context"
 	"math"
-	"sync"
 
 	"galgo"
 	"galgo/internal/backend"
@@ -16,7 +15,6 @@ import (
 const (
 	keyCheckBytes  = 16 << 20  // that one check reads, in all partitions together
 	keySearchBytes = 256 << 20 // likewise, for one that searches for keys
-	keyChecksMax   = 1 << 17   // partitions whose progress is remembered
 	// keyCheckRecent is how many offsets are checked in a partition that is not compacted, where old keys do not matter.
 	keyCheckRecent = 100
 )
@@ -71,31 +69,13 @@ func (s *KeySearch) NextEnds(ctx context.Context, f *Fetcher, view *metadata.Vie
 }
 
 // keyChecks has for each placement the offset below which all keys agree with it, so that a message is read once.
-type keyChecks struct {
-	mu    sync.Mutex
-	below map[placement]uint64
-}
+type keyChecks = memo[placement, uint64]
 
 type placement struct {
 	group, generation uint64
 	partitions        uint32
 	hash              galgo.KeyHash
 	queueEpoch        uint64 // 0 in the check of a whole partition
-}
-
-func (c *keyChecks) get(p placement) uint64 {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.below[p]
-}
-
-func (c *keyChecks) set(p placement, below uint64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.below == nil || len(c.below) >= keyChecksMax {
-		c.below = map[placement]uint64{}
-	}
-	c.below[p] = below
 }
 
 // keyChecker is the state of one check.

@@ -2,7 +2,6 @@ package fetch
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"galgo"
@@ -23,7 +22,6 @@ const (
 	sampleAge = 5 * time.Second
 	// sampleTimeout keeps a partition that cannot be read from delaying a send to the others for long.
 	sampleTimeout = 300 * time.Millisecond
-	samplesMax    = 1 << 14 // topics
 )
 
 // KeySample is what the newest keys of a topic say about its hash.
@@ -75,31 +73,13 @@ func grownAt(view *metadata.View, t *metadata.Topic) uint64 {
 }
 
 // keySamples has the last sample of each topic, by the group of its first partition.
-type keySamples struct {
-	mu sync.Mutex
-	of map[uint64]cachedSample
-}
+type keySamples = memo[uint64, cachedSample]
 
 type cachedSample struct {
 	KeySample
 	partitions uint32
 	ends       uint64    // the sum of the end offsets and purges
 	validUntil time.Time // even if the ends change
-}
-
-func (c *keySamples) get(group uint64) cachedSample {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.of[group]
-}
-
-func (c *keySamples) set(group uint64, s cachedSample) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.of == nil || len(c.of) >= samplesMax {
-		c.of = map[uint64]cachedSample{}
-	}
-	c.of[group] = s
 }
 
 // KeyHash returns the hash by which galgo places keys in a topic. That is its option, unless that is not settled, and the newest

@@ -95,7 +95,7 @@ func (r Rules) optionsOf(d *Declaration) (o schema.TopicOptions, _ error) {
 		return o, err
 	}
 	if level.Has(schema.OneRetention) {
-		o = o.Settled(partitions, false)
+		o = o.Normalized(partitions, false)
 	}
 	if r.replicas.Placed && d.Factor > 0 && (d.Factor == 1 || r.replicas.Nodes >= CommonFactor || d.Nodes != nil) {
 		o = o.WithReplicationFactor(d.Factor)

@@ -44,7 +44,7 @@ type Settings struct {
 // Resolve reads the stored options and configs of a topic.
 func (r Rules) Resolve(stored *metadata.Topic) Settings {
 	t := new(*stored)
-	t.Options = t.Options.Settled(t.Partitions, r.node.KeepUnread) // So it looks the same before and after the raise.
+	t.Options = t.Options.Normalized(t.Partitions, r.node.KeepUnread) // So it looks the same before and after the raise.
 	s := Settings{Values: make([]Value, len(schema.TopicSettings)), Defaults: r.Defaults(), rules: r, topic: t}
 	if !t.Options.Configs.FollowsDefaults() {
 		s.Defaults.Cluster = ""

@@ -72,7 +72,7 @@ func (t *Translation) Initial() (schema.TopicOptions, error) {
 		return o, err
 	}
 	if t.Level.Has(schema.OneRetention) {
-		o = o.Settled(0, false)
+		o = o.Normalized(0, false)
 	}
 	return t.Rules.Complete(o)
 }

@@ -151,13 +151,13 @@ func (o *TopicOptions) keepLiftedLimits(old *TopicOptions) error {
 // Reconfigured checks the configs that replace old, and returns the options with them. It keeps a limit that another
 // protocol has set, unless the cleanup policy now ends all deletion.
 func (o TopicOptions) Reconfigured(configs, old TopicConfigs, partitions uint32, keepExpiry, keepSize bool) (TopicOptions, error) {
-	wasSettled := o.settled
-	if wasSettled { // An age that has not changed keeps the microseconds that an Iggy client has sent.
+	wasNormalized := o.normalized
+	if wasNormalized { // An age that has not changed keeps the microseconds that an Iggy client has sent.
 		age, _ := configs.limits()
 		keepExpiry = age == o.Limits(partitions, false).Age
 	}
 	return o.Edited(partitions, func(o TopicOptions) (TopicOptions, error) {
-		if wasSettled && configs.Get(ConfigCompression) != o.Configs.Get(ConfigCompression) {
+		if wasNormalized && configs.Get(ConfigCompression) != o.Configs.Get(ConfigCompression) {
 			i, _ := optionIndex(galgo.OptionCompressionAlgorithm)
 			o.Compression, o.sent[i] = galgo.CompressionNone, sentOption{}
 		}

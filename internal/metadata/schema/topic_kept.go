@@ -41,7 +41,7 @@ func (k TopicConfigs) IsKept(name string) bool {
 // sizeMax leaves room for the kept rules, because the raise must also succeed for a topic whose configs are full.
 func (k TopicConfigs) sizeMax() int {
 	if k.Get(noteOverfull) != "" {
-		return TopicConfigsMax + KeptRulesMax + settledMax
+		return TopicConfigsMax + KeptRulesMax + normalizedMax
 	}
 	if k.IsKept(ConfigIdleGroupsHold) || k.IsKept(ConfigTimeAhead) {
 		return TopicConfigsMax + KeptRulesMax

@@ -42,11 +42,11 @@ func (l Limits) PartitionSize(partitions uint32) (most, least uint64) {
 	return quota, quota / 4 * 3 // Deleting an oversized segment must not remove most of the quota.
 }
 
-// Limits is the one way to read the retention of a topic. optionsKeep matters only until the options are Settled: it says
+// Limits is the one way to read the retention of a topic. optionsKeep matters only until the options are Normalized: it says
 // whether a limit that was set under Iggy's name keeps unread messages.
 func (o *TopicOptions) Limits(partitions uint32, optionsKeep bool) Limits {
-	if !o.settled {
-		return o.unsettledLimits(partitions, optionsKeep)
+	if !o.normalized {
+		return o.level6Limits(partitions, optionsKeep)
 	}
 	age, bytes := o.Configs.limits()
 	return Limits{Age: age, TopicBytes: o.topicSize, PartitionBytes: bytes, KeepUnread: o.Configs.KeepsUnread()}

@@ -13,7 +13,7 @@ import (
 // TopicOptions holds the effective options of a topic, whether a client set them or the server
 // filled them in. It is comparable with ==.
 type TopicOptions struct {
-	Compression                  galgo.CompressionAlgorithm // none in settled options, which have ConfigCompression
+	Compression                  galgo.CompressionAlgorithm // none in normalized options, which have ConfigCompression
 	SegmentSize                  uint64                     // bytes
 	EnforceFsync                 bool                       // see Durability
 	MessagesRequiredToSave       uint32
@@ -25,9 +25,9 @@ type TopicOptions struct {
 	Replicas                     uint8  // 0 for auto; see ReplicasIn
 	Configs                      TopicConfigs
 
-	// Limits reads the retention. Settled options have no expiry, and a size only for the whole topic.
+	// Limits reads the retention. Normalized options have no expiry, and a size only for the whole topic.
 	expiry, topicSize uint64 // µs and bytes, or galgo.Never
-	settled           bool
+	normalized        bool
 
 	// sent holds the values that clients sent, in the order of optionSpecs; a zero kind means not
 	// sent. The first options block of a response shows these, and after an update they can differ

@@ -18,11 +18,11 @@ const topicOptionsConfigsVersion = 2
 //	off  size  field
 //	  0     1  version      1, or 2 with Kafka's configs
 //	  1     1  compression
-//	  2     1  flags        bit 0 enforce_fsync, bit 1 preallocate_segments, from level 7 bit 2: settled
+//	  2     1  flags        bit 0 enforce_fsync, bit 1 preallocate_segments, from level 7 bit 2: normalized
 //	  3     1  reserved     0
 //	  4     4  messages required to save
-//	  8     8  message expiry; never if settled
-//	 16     8  max topic size; if settled, only a limit of the whole topic
+//	  8     8  message expiry; never if normalized
+//	 16     8  max topic size; if normalized, only a limit of the whole topic
 //	 24     8  segment size
 //	 32     8  size of messages required to save
 //	 40     4  length of the explicit block
@@ -36,7 +36,7 @@ func (o *TopicOptions) AppendState(b []byte) []byte {
 	if o.PreallocateSegments {
 		flags |= 2
 	}
-	if o.settled {
+	if o.normalized {
 		flags |= 4
 	}
 	start := len(b)
@@ -69,7 +69,7 @@ func DecodeTopicOptionsState(b []byte) (o TopicOptions, rest []byte, err error) 
 	if flags > 7 {
 		c.Fail("flags", "unknown flag")
 	}
-	o.EnforceFsync, o.PreallocateSegments, o.settled = flags&1 != 0, flags&2 != 0, flags&4 != 0
+	o.EnforceFsync, o.PreallocateSegments, o.normalized = flags&1 != 0, flags&2 != 0, flags&4 != 0
 	c.Zeros("reserved", 1)
 	o.MessagesRequiredToSave = c.Uint32("messages required to save")
 	o.expiry, o.topicSize = c.Uint64("message expiry"), c.Uint64("max topic size")
@@ -81,8 +81,8 @@ func DecodeTopicOptionsState(b []byte) (o TopicOptions, rest []byte, err error) 
 			c.Fail("Kafka's configs", "empty or too long")
 		}
 	}
-	if o.settled && (o.expiry != galgo.Never || o.Compression != galgo.CompressionNone) {
-		c.Fail("flags", "settled options have a second copy of a config")
+	if o.normalized && (o.expiry != galgo.Never || o.Compression != galgo.CompressionNone) {
+		c.Fail("flags", "normalized options have a second copy of a config")
 	}
 	rest = c.Rest()
 	if c.Err() != nil {

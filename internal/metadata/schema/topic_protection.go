@@ -19,7 +19,7 @@ func (k TopicConfigs) Protected() bool { return k.Get(noteProtected) != "" }
 // a level knows.
 func (o *TopicOptions) KeepsLessThan(old *TopicOptions, partitions uint32, level Level) bool {
 	if !level.Has(WholeProtection) {
-		return o.keepsLessUnsettled(old, partitions)
+		return o.keepsLessAtLevel6(old, partitions)
 	}
 	l, was := o.Limits(partitions, true), old.Limits(partitions, true)
 	most, least := l.PartitionSize(partitions)
@@ -29,8 +29,8 @@ func (o *TopicOptions) KeepsLessThan(old *TopicOptions, partitions uint32, level
 		o.Configs.CompactsMoreThan(old.Configs)
 }
 
-// keepsLessUnsettled is the rule of Level6, which cannot change.
-func (o *TopicOptions) keepsLessUnsettled(old *TopicOptions, partitions uint32) bool {
+// keepsLessAtLevel6 is the rule of Level6, which cannot change.
+func (o *TopicOptions) keepsLessAtLevel6(old *TopicOptions, partitions uint32) bool {
 	isLower := func(limit, was uint64) bool { return limit-1 < was-1 && limit != galgo.Never } // 0 means no limit too.
 	age, size := o.careForUnread(partitions)
 	oldAge, oldSize := old.careForUnread(partitions)

@@ -13,7 +13,7 @@ import (
 // under Iggy's name, which overrides the config and spares unread messages. Old logs are replayed by these rules, so they
 // cannot change.
 
-func (o *TopicOptions) unsettledLimits(partitions uint32, optionsKeep bool) Limits {
+func (o *TopicOptions) level6Limits(partitions uint32, optionsKeep bool) Limits {
 	l := Limits{Age: cmp.Or(o.expiry, galgo.Never), TopicBytes: galgo.Never, PartitionBytes: galgo.Never}
 	ageByOption, sizeByOption := o.LimitsByOption(partitions)
 	if sizeByOption {
@@ -57,7 +57,7 @@ func (o *TopicOptions) configuredRetention(partitions uint32) (expiry, size uint
 
 // LimitsByOption reports which limits of retention a client has set as options, so that they override the configs.
 func (o *TopicOptions) LimitsByOption(partitions uint32) (age, size bool) {
-	if o.settled {
+	if o.normalized {
 		return false, o.topicSize != galgo.Never
 	}
 	expiry, most := o.configuredRetention(partitions)
@@ -75,7 +75,7 @@ func (k TopicConfigs) keepsUnread(byDefault bool) bool {
 // Resized returns the options of a topic whose partition count changes. retention.bytes applies to
 // each partition, so the topic size that it implies changes too.
 func (o TopicOptions) Resized(from, to uint32) TopicOptions {
-	if o.settled {
+	if o.normalized {
 		return o
 	}
 	_, before := o.configuredRetention(from)

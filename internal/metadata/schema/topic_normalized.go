@@ -7,15 +7,15 @@ import (
 	"galgo"
 )
 
-// From Level7 on, the options of every topic are settled: a setting that has a name in both protocols is stored only as
+// From Level7 on, the options of every topic are normalized: a setting that has a name in both protocols is stored only as
 // Kafka's config, and only ConfigKeepUnread keeps unread messages. Iggy's clients see and change an expanded copy, which has
-// the form that topics are stored in below that level; see topic_unsettled.go.
+// the form that topics are stored in below that level; see topic_level6.go.
 
-// noteOverfull gives a topic room for settledMax more, because what the server adds cannot fail where the configs are full.
+// noteOverfull gives a topic room for normalizedMax more, because what the server adds cannot fail where the configs are full.
 const noteOverfull = notePrefix + "overfull"
 
-// settledMax is the most bytes that Settled, KeepingUnread and WithSettledHashes add to the configs.
-var settledMax = len(NewTopicConfigs(map[string]string{
+// normalizedMax is the most bytes that Normalized, KeepingUnread and WithSettledHashes add to the configs.
+var normalizedMax = len(NewTopicConfigs(map[string]string{
 	ConfigRetentionMs: longest, ConfigRetentionBytes: "-1", ConfigCleanupPolicy: "delete", ConfigCompression: "gzip", noteOverfull: "true", noteKeyHashes: "255",
 }).withKept(ConfigKeepUnread))
 
@@ -31,15 +31,15 @@ func (k TopicConfigs) storedMax() int {
 	if k.Get(noteOverfull) == "" {
 		return k.sizeMax()
 	}
-	return k.sizeMax() + settledMax
+	return k.sizeMax() + normalizedMax
 }
 
-// Settled returns options that store each setting once, and delete no message that o keeps. optionsKeep is as for Limits.
-func (o TopicOptions) Settled(partitions uint32, optionsKeep bool) TopicOptions {
-	if o.settled {
+// Normalized returns options that store each setting once, and delete no message that o keeps. optionsKeep is as for Limits.
+func (o TopicOptions) Normalized(partitions uint32, optionsKeep bool) TopicOptions {
+	if o.normalized {
 		return o
 	}
-	l := o.unsettledLimits(partitions, optionsKeep)
+	l := o.level6Limits(partitions, optionsKeep)
 	if l.Any() && o.Configs.DeletesNothing() { // The empty policy has turned off only the configs.
 		o.Configs = o.Configs.with(ConfigCleanupPolicy, "delete")
 	}
@@ -57,17 +57,17 @@ func (o TopicOptions) Settled(partitions uint32, optionsKeep bool) TopicOptions 
 		o.Configs = o.Configs.with(ConfigCompression, "gzip")
 	}
 	o.Configs = o.Configs.withRoom()
-	o.expiry, o.topicSize, o.Compression, o.settled = galgo.Never, l.TopicBytes, galgo.CompressionNone, true
+	o.expiry, o.topicSize, o.Compression, o.normalized = galgo.Never, l.TopicBytes, galgo.CompressionNone, true
 	return o.withoutRepeatedEchoes(partitions)
 }
 
-// Upgraded is Settled for a stored topic. One that Iggy's clients may have created keeps unread messages even while it has no
+// Upgraded is Normalized for a stored topic. One that Iggy's clients may have created keeps unread messages even while it has no
 // limit, because they may set one later. Kafka's clients create topics with their own hash, which follow the defaults.
 func (o TopicOptions) Upgraded(partitions uint32, optionsKeep bool) TopicOptions {
-	if o.settled {
+	if o.normalized {
 		return o
 	}
-	o = o.Settled(partitions, optionsKeep)
+	o = o.Normalized(partitions, optionsKeep)
 	if optionsKeep && !o.Limits(partitions, false).Any() && o.KeyHash == galgo.KeyHashIggy && !o.Configs.FollowsDefaults() {
 		return o.KeepingUnread()
 	}
@@ -87,7 +87,7 @@ func (o TopicOptions) withoutRepeatedEchoes(partitions uint32) TopicOptions {
 	return o
 }
 
-// sharedOptions are the fields of TopicOptions for which settled options have a config.
+// sharedOptions are the fields of TopicOptions for which normalized options have a config.
 var sharedOptions = [...]string{galgo.OptionCompressionAlgorithm, galgo.OptionMessageExpiry, galgo.OptionMaxTopicSize}
 
 func (k TopicConfigs) leavesCodecToProducer() bool {
@@ -97,10 +97,10 @@ func (k TopicConfigs) leavesCodecToProducer() bool {
 
 // Expanded returns the options as Iggy's clients know them, with a value for each of sharedOptions. It is not for storing.
 func (o TopicOptions) Expanded(partitions uint32) TopicOptions {
-	if !o.settled {
+	if !o.normalized {
 		return o
 	}
-	o.settled = false
+	o.normalized = false
 	derive := func(key string, isDerived bool) {
 		i, _ := optionIndex(key)
 		if isDerived && o.sent[i].kind == 0 {
@@ -142,13 +142,13 @@ func (o *TopicOptions) exactAge(age uint64) uint64 {
 	return sent
 }
 
-// Edited runs a change on the Expanded options, and settles the result if o is settled.
+// Edited runs a change on the Expanded options, and normalizes the result if o is normalized.
 func (o TopicOptions) Edited(partitions uint32, change func(TopicOptions) (TopicOptions, error)) (TopicOptions, error) {
 	changed, err := change(o.Expanded(partitions))
-	if err != nil || !o.settled {
+	if err != nil || !o.normalized {
 		return changed, err
 	}
-	return changed.Settled(partitions, false), nil
+	return changed.Normalized(partitions, false), nil
 }
 
 // withoutOverridden takes expanded options after an update of old, and removes the configs that the update has replaced.
@@ -170,7 +170,7 @@ func (o TopicOptions) withoutOverridden(old *TopicOptions) TopicOptions {
 // AsCreatedByIggy settles the options of a create request in Iggy's protocol. Its clients count on unread messages being
 // kept, so that is on unless the request turns it off.
 func (o TopicOptions) AsCreatedByIggy(partitions uint32) TopicOptions {
-	o = o.Settled(partitions, false)
+	o = o.Normalized(partitions, false)
 	switch o.Configs.Get(ConfigKeepUnread) {
 	case "":
 		return o.KeepingUnread()

@@ -18,8 +18,8 @@ func TestALimitUnderIggysNameKeepsUnreadMessagesOnlyIfTheNodesHaveDoneSo(t *test
 	old := accepted(t)(DefaultTopicOptions().UpdateAtLevel(textOptions("message_expiry=1d"), Level6, 1))
 	for _, keeps := range []bool{true, false} {
 		want := Limits{Age: 86400e6, TopicBytes: galgo.Never, PartitionBytes: galgo.Never, KeepUnread: keeps}
-		settled := old.Upgraded(1, keeps)
-		if got := settled.Limits(1, !keeps); got != want {
+		normalized := old.Upgraded(1, keeps)
+		if got := normalized.Limits(1, !keeps); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	}
@@ -36,7 +36,7 @@ func TestAConfigAndNewPartitionsDoNotEndAHoldBeforeTheRaise(t *testing.T) {
 }
 
 func TestTheLaterNameOfTheCompressionWins(t *testing.T) {
-	o := accepted(t)(DefaultTopicOptions().Settled(1, false).UpdateAtLevel(textOptions("compression_algorithm=gzip"), Level7, 1))
+	o := accepted(t)(DefaultTopicOptions().Normalized(1, false).UpdateAtLevel(textOptions("compression_algorithm=gzip"), Level7, 1))
 	for _, c := range []struct {
 		config string
 		shown  galgo.CompressionAlgorithm
