@@ -3,6 +3,7 @@ package clientprops
 import (
 	"bytes"
 	"crypto"
+	"crypto/sha1"
 	"crypto/x509"
 	"encoding/base64"
 	"encoding/pem"
@@ -115,11 +116,15 @@ func (s *store) addPKCS12(b []byte) error {
 
 func (s *store) addJKS(b []byte) error {
 	jks := keystore.New(keystore.WithOrderedAliases(), keystore.WithCaseExactAliases())
+	if s.password == "" {
+		b = withoutPassword(b)
+	}
 	switch err := jks.Load(bytes.NewReader(b), []byte(s.password)); {
-	case err != nil && !strings.Contains(err.Error(), "invalid digest"):
-		return errors.New("the JKS file is corrupt: check it with keytool -list")
-	case err != nil && s.password != "": // Without a password, Java does not check the digest either.
+	case err == nil:
+	case s.password != "" && strings.Contains(err.Error(), "invalid digest"):
 		return errStorePassword
+	default:
+		return errors.New("the JKS file is corrupt: check it with keytool -list")
 	}
 	for _, alias := range jks.Aliases() {
 		chain, _ := jks.GetPrivateKeyEntryCertificateChain(alias)
@@ -137,6 +142,14 @@ func (s *store) addJKS(b []byte) error {
 		}
 	}
 	return nil
+}
+
+// withoutPassword gives a JKS file the digest of the empty password, at its end. Java checks none if it has no password, but the
+// library always does.
+func withoutPassword(jks []byte) []byte {
+	body := jks[:max(len(jks)-sha1.Size, 0)]
+	digest := sha1.Sum(slices.Concat([]byte("Mighty Aphrodite"), body)) // The format puts these words after the password.
+	return slices.Concat(body, digest[:])
 }
 
 // chainOf returns the certificate of a key and its issuers. A store has them in any order, and often others too.

@@ -3,6 +3,7 @@ package input
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 )
@@ -200,11 +201,13 @@ func (j *JSON) explain(n int, complete bool) error {
 		}
 		return j.errorf(j.line, "%.40q is %w", line, ErrNotJSON)
 	}
-	syntax, _ := errors.AsType[*json.SyntaxError](json.Unmarshal(j.unread[:n], new(json.RawMessage)))
-	at := max(int(syntax.Offset)-1, 0)
-	if !complete && at == n-1 {
+	// Only jsontext tells the end of the input from other faults.
+	_, fault := jsontext.NewDecoder(bytes.NewReader(j.unread[:n]), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)).ReadValue()
+	if !complete && errors.Is(fault, io.ErrUnexpectedEOF) {
 		return j.errorf(j.line, "%w within this JSON value", ErrTruncated)
 	}
+	syntax, _ := errors.AsType[*json.SyntaxError](json.Unmarshal(j.unread[:n], new(json.RawMessage)))
+	at := max(int(syntax.Offset)-1, 0)
 	if err := j.checkText(n); err != nil {
 		return err
 	}

@@ -55,8 +55,9 @@ func TestNoAllocationForAMessage(t *testing.T) {
 }
 
 func TestBrokenJSONCostsNoErrorForEachLevel(t *testing.T) {
-	w, value := new(Writer), []byte(strings.Repeat("[", 1000)+"x]")
-	if n := testing.AllocsPerRun(20, func() { w.Buf = w.Buf[:0]; w.value(value, Style{}) }); n > 20 {
+	const levels = 5000
+	w, value := new(Writer), []byte(strings.Repeat("[", levels)+"x]")
+	if n := testing.AllocsPerRun(20, func() { w.Buf = w.Buf[:0]; w.value(value, Style{}) }); n > levels/50 {
 		t.Errorf("%v allocations", n)
 	}
 }

@@ -103,7 +103,7 @@ func dropUnusable(tree any) {
 		switch tree["logicalType"] {
 		case atype.Decimal:
 			fitDecimal(tree)
-		case atype.BigDecimal: // It stays bytes, because four of them can ask for a number of 65,536 digits.
+		case atype.BigDecimal: // It stays bytes, because four of them can ask for a number of 16,384 digits.
 			delete(tree, "logicalType")
 		}
 		for _, value := range tree {
@@ -112,8 +112,11 @@ func dropUnusable(tree any) {
 	}
 }
 
-// precisionMax is the highest that the library takes.
-const precisionMax = 1 << 16
+// The highest precision and scale that the library takes.
+const (
+	precisionMax = 1 << 16
+	scaleMax     = 1 << 14
+)
 
 // fitDecimal removes the logical type from an invalid decimal, and lowers a precision that is too high for the library.
 func fitDecimal(tree map[string]any) {
@@ -124,7 +127,7 @@ func fitDecimal(tree map[string]any) {
 	size := countOf(tree["size"])
 	overflows := tree["type"] == atype.Fixed && size >= 0 && float64(precision) > float64(8*size-1)*math.Log10(2)
 	switch {
-	case precision < 1, scale < 0, scale > min(precision, precisionMax), overflows:
+	case precision < 1, scale < 0, scale > min(precision, scaleMax), overflows:
 		delete(tree, "logicalType")
 	case precision > precisionMax:
 		tree["precision"] = precisionMax

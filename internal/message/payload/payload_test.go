@@ -157,6 +157,15 @@ func TestBadFilesAreRefused(t *testing.T) {
 	}
 }
 
+func TestADecimalBeyondTheLibrarysLimitsStillDecodes(t *testing.T) {
+	for _, attributes := range []string{`"precision":60000,"scale":16385`, `"precision":70000,"scale":16384`} {
+		s := withFile(t, written(t, "s.avsc", `{"type":"bytes","logicalType":"decimal",`+attributes+`}`), "")
+		if d := s.Decode(t.Context(), "t", []byte("\x02\x01")); d.Err != nil || d.JSON == nil {
+			t.Errorf("%s: %.40s, %v", attributes, d.JSON, d.Err)
+		}
+	}
+}
+
 func TestCostOfAValueIsBounded(t *testing.T) {
 	avroFile := func(text string) *Schemas { return withFile(t, written(t, "s.avsc", text), "") }
 	count := func(n int64) string { return string(binary.AppendVarint(nil, n)) }
@@ -179,7 +188,7 @@ func TestCostOfAValueIsBounded(t *testing.T) {
 		"arrays of nulls":     {avroFile(`{"type":"array","items":{"type":"array","items":"null"}}`), count(9000) + strings.Repeat(count(4000)+"\x00", 9000) + "\x00", errManyItems},
 		"records that double": {avroFile(doubling), "", errManyItems},
 		"a long list":         {avroFile(`{"type":"record","name":"L","fields":[{"name":"n","type":["null","L"]}]}`), strings.Repeat("\x02", 500) + "\x00", errDeep},
-		"large scales":        {avroFile(`{"type":"array","items":{"type":"bytes","logicalType":"decimal","precision":60000,"scale":60000}}`), count(999) + strings.Repeat("\x02\x01", 999) + "\x00", errManyItems},
+		"large scales":        {avroFile(`{"type":"array","items":{"type":"bytes","logicalType":"decimal","precision":16000,"scale":16000}}`), count(3999) + strings.Repeat("\x02\x01", 3999) + "\x00", errManyItems},
 		"long symbols":        {avroFile(`{"type":"array","items":{"type":"enum","name":"E","symbols":["` + strings.Repeat("A", 50_000) + `"]}}`), count(9000) + strings.Repeat("\x00", 9001), errLongOutput},
 		"empty messages":      {orders, strings.Repeat("\x62\x00", 2<<20), errManyItems},
 		"packed numbers":      {orders, string(protowire.AppendBytes([]byte{0x32}, make([]byte, 3<<20))), errManyItems},

@@ -2,6 +2,7 @@ package records
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -54,9 +55,22 @@ func valuesAt(size int, deltas ...int32) (all []kmsg.Record) {
 	return all
 }
 
+// wholeBatches drops a last batch that is cut off. franz-go ignores one, but fails if it has read nothing before it.
+func wholeBatches(records []byte) []byte {
+	end := 0
+	for len(records)-end >= atLeaderEpoch {
+		next := end + atLeaderEpoch + int(binary.BigEndian.Uint32(records[end+atLeaderEpoch-4:]))
+		if next > len(records) {
+			break
+		}
+		end = next
+	}
+	return records[:end]
+}
+
 // consumed returns what franz-go's consumer makes of a response, and its next offset.
 func consumed(t testing.TB, records []byte, aborted []source.Aborted, from uint64) (all []string, next uint64) {
-	p := kmsg.FetchResponseTopicPartition{RecordBatches: records}
+	p := kmsg.FetchResponseTopicPartition{RecordBatches: wholeBatches(records)}
 	for _, a := range slices.SortedFunc(slices.Values(aborted), func(a, b source.Aborted) int { return int(a.First - b.First) }) {
 		p.AbortedTransactions = append(p.AbortedTransactions, kmsg.FetchResponseTopicPartitionAbortedTransaction{ProducerID: a.Producer, FirstOffset: a.First})
 	}
