@@ -222,8 +222,9 @@ groups:
           summary: 'The {{ $labels.kind }} {{ $labels.consumer }} keeps {{ $value | humanize1024 }}B of {{ $labels.stream }}/{{ $labels.topic }} beyond its retention'
           description: 'Let it catch up, or delete the group, or the offset of a single consumer, if it is not used. galgo offset list shows the partitions.'
       - alert: GalgoBackupTooOld
-        expr: time() - galgo_backup_last_timestamp_seconds > 3 * galgo_backup_interval_seconds and galgo_backup_interval_seconds > 0
-        for: 30m
+        # The age alone would not do, because a cluster without partitions makes no backups.
+        expr: galgo_problems{code="backup_overdue"} > 0
+        for: 1m
         labels: {severity: critical}
         annotations:
           summary: 'No backup has completed for more than three times backup.interval'

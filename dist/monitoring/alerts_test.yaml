@@ -239,12 +239,8 @@ tests:
         exp_samples: [{labels: '{alertname="GalgoDown",pod="gone"}', value: 1}, {labels: '{alertname="GalgoDown",pod="mute"}', value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'galgo_backup_last_timestamp_seconds{instance="bad"}', values: '0x100'}
-      - {series: 'galgo_backup_interval_seconds{instance="bad"}', values: '900x100'}
-      - {series: 'galgo_backup_last_timestamp_seconds{instance="good"}', values: '0+60x100'}
-      - {series: 'galgo_backup_interval_seconds{instance="good"}', values: '900x100'}
-      - {series: 'galgo_backup_last_timestamp_seconds{instance="on request"}', values: '0x100'}
-      - {series: 'galgo_backup_interval_seconds{instance="on request"}', values: '0x100'}
+      - {series: 'galgo_problems{code="backup_overdue",level="error",instance="bad"}', values: '1x100'}
+      - {series: 'galgo_problems{code="backup_overdue",level="error",instance="good"}', values: '0x100'}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 90m

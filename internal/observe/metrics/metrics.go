@@ -111,8 +111,8 @@ func (s scrape) Collect(out chan<- prometheus.Metric) {
 		readings[i] = source.begin()
 	}
 	for i, r := range readings {
-		found := r.wait()
-		out <- sourceUp.series(oneIf(len(found) > 0 || s.sources[i].optional && r.ended()), s.sources[i].name)
+		found, responded := r.wait()
+		out <- sourceUp.series(oneIf(responded), s.sources[i].name)
 		for _, one := range found {
 			if one.users.isShown(s.seesUsers) && (one.topic == nil || s.sees(one)) {
 				out <- one.Metric

@@ -74,7 +74,7 @@ type Peer struct{ Connected, CatchingUp bool }
 
 // WatchPeers adds the state of the other nodes. read returns it by node name.
 func (m *Metrics) WatchPeers(read func() map[string]Peer) {
-	m.watch(&source{name: "peers", optional: true, read: func(s *samples) {
+	m.watch(&source{name: "peers", read: func(s *samples) {
 		for name, p := range read() {
 			s.add(peerUp, oneIf(p.Connected), name)
 			s.add(peerCatchingUp, oneIf(p.CatchingUp), name)

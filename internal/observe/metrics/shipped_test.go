@@ -125,20 +125,25 @@ func TestEveryAlertIsTested(t *testing.T) {
 	}
 }
 
-func TestPromtool(t *testing.T) {
+func promtool(t *testing.T, args ...string) {
+	t.Helper()
 	testenv.Long(t)
 	if _, err := exec.LookPath("promtool"); err != nil && os.Getenv("TEST_PROMTOOL") != "required" {
 		t.Skip(err)
 	}
+	read(t, shipped+"alerts.yaml") // so that go test does not cache the result over a change
+	read(t, args[2])
+	if out, err := exec.CommandContext(t.Context(), "promtool", args...).CombinedOutput(); err != nil {
+		t.Errorf("promtool %v: %v\n%s", args, err, out)
+	}
+}
+
+func TestPromtool(t *testing.T) {
 	queries := filepath.Join(t.TempDir(), "dashboard.yaml")
 	text, _ := yaml.Marshal(map[string]any{"groups": []any{map[string]any{"name": "dashboard", "rules": panels(t)}}})
 	if err := os.WriteFile(queries, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, args := range [][]string{{"check", "rules", shipped + "alerts.yaml", queries}, {"test", "rules", shipped + "alerts_test.yaml"}} {
-		read(t, args[2]) // so that go test does not cache the result over a change
-		if out, err := exec.CommandContext(t.Context(), "promtool", args...).CombinedOutput(); err != nil {
-			t.Errorf("promtool %v: %v\n%s", args, err, out)
-		}
-	}
+	promtool(t, "check", "rules", shipped+"alerts.yaml", queries)
+	promtool(t, "test", "rules", shipped+"alerts_test.yaml")
 }

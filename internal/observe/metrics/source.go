@@ -14,10 +14,8 @@ const sourceTimeout = 3 * time.Second
 // one goroutine.
 type source struct {
 	name string
-	read func(*samples) // Adds no samples if it fails.
+	read func(*samples) // May add no samples.
 	loop bool           // Whether read runs on the event loop of a shard.
-	// optional means that read cannot fail, and may have nothing to add.
-	optional bool
 
 	mu   sync.Mutex
 	last *reading
@@ -59,14 +57,14 @@ func (r *reading) ended() bool {
 	}
 }
 
-// wait returns the samples, or nil if the reading misses its deadline.
-func (r *reading) wait() samples {
+// wait returns the samples, unless the reading misses its deadline.
+func (r *reading) wait() (_ samples, responded bool) {
 	select {
 	case <-r.done:
 	case <-time.After(time.Until(r.deadline)):
 	}
 	if !r.ended() {
-		return nil
+		return nil, false
 	}
-	return r.found
+	return r.found, true
 }

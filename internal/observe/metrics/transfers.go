@@ -21,7 +21,7 @@ func (m *Metrics) WatchTransfers(read func() backend.TransferStatus) {
 
 // WatchMoves adds the totals of the moves of replicas in the cluster, unless read returns nil.
 func (m *Metrics) WatchMoves(read func() *adminapi.MoveList) {
-	m.watch(&source{name: "moves", optional: true, read: func(s *samples) {
+	m.watch(&source{name: "moves", read: func(s *samples) {
 		if l := read(); l != nil {
 			s.add(underReplicated, float64(l.UnderReplicated))
 			s.add(moves, float64(l.Total))
