@@ -90,9 +90,13 @@ func (g memoryGroup) read(root fs.FS, name string) []byte {
 
 // limit is math.MaxInt64 if the files are absent or say "max".
 func (g memoryGroup) limit(root fs.FS) int64 {
-	least := int64(math.MaxInt64)
+	// Version 1 also tells the limit of ancestors that a container cannot see, such as that of a task of ECS.
+	limits := []uint64{field(g.read(root, "memory.stat"), "hierarchical_memory_limit ")}
 	for _, name := range g.limits {
-		n := field(g.read(root, name), "")
+		limits = append(limits, field(g.read(root, name), ""))
+	}
+	least := int64(math.MaxInt64)
+	for _, n := range limits {
 		if n > 0 && n < uint64(least) {
 			least = int64(n)
 		}

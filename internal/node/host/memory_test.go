@@ -17,6 +17,8 @@ func TestMemoryOfAContainer(t *testing.T) {
 			"cg/memory.stat": "anon 960\ninactive_file 20\nactive_file 10\n"}, "1000 40"},
 		"version 1": {map[string]string{"proc/self/cgroup": "4:memory:/\n", "proc/self/mountinfo": v1, "cg/memory.limit_in_bytes": "1000\n",
 			"cg/memory.usage_in_bytes": "990\n", "cg/memory.stat": "inactive_file 1\ntotal_inactive_file 20\ntotal_active_file 10\n"}, "1000 40"},
+		"version 1, with a limit above the container": {map[string]string{"proc/self/cgroup": "4:memory:/\n", "proc/self/mountinfo": v1,
+			"cg/memory.limit_in_bytes": "9223372036854771712\n", "cg/memory.usage_in_bytes": "990\n", "cg/memory.stat": "hierarchical_memory_limit 1000\n"}, "1000 10"},
 		"the pod is fuller": {map[string]string{"proc/self/cgroup": "0::/a\n", "proc/self/mountinfo": v2, "cg/a/memory.max": "1000\n", "cg/a/memory.current": "100\n",
 			"cg/memory.max": "2000\n", "cg/memory.current": "2001\n"}, "2000 0"},
 		"the machine is fuller": {map[string]string{"proc/self/cgroup": "0::/\n", "proc/self/mountinfo": v2, "cg/memory.max": "8000\n", "cg/memory.current": "1\n"}, "8192 4096"},
