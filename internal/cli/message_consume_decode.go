@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	"galgo"
@@ -94,7 +93,7 @@ func (v *valueDecoder) useCluster(c *client.Client) {
 			if v.foreign == nil && !ref.IsKey && max(ref.ID, 1) <= found.LastID {
 				v.foreign = &ref
 			}
-			return payload.Found{LastID: found.LastID}, err
+			return payload.Found{LastID: found.LastID, Expected: found.Expected}, err
 		}
 		return payload.Found{Schema: schemafile.ForRecords(*found.Schema), Subject: subjects.ParseName(found.Schema.Subject).Subject}, nil
 	}
@@ -123,7 +122,7 @@ func (v *valueDecoder) decode(ctx context.Context, r *galgo.Record) (d payload.R
 	}
 	v.foreign = nil
 	d = v.decoder.Decode(ctx, r.Topic, r)
-	if v.foreign != nil && d.Value.JSON == nil && !errors.Is(d.Value.Err, payload.ErrOriginDenied) {
+	if v.foreign != nil && d.Value.JSON == nil && d.Value.Err == nil {
 		v.warnOfForeignID(*v.foreign)
 	}
 	if warning := cmp.Or(d.Key.Warning, d.Value.Warning, v.warning); warning != v.warning {

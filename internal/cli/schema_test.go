@@ -285,6 +285,27 @@ func TestConsumeWarnsOfTheSchemaOfAnotherTopic(t *testing.T) {
 	}
 }
 
+func TestAValueWithoutItsSchemaIsAnError(t *testing.T) {
+	t.Parallel()
+	environ := startNode(t)
+	must(t, environ, "topic create s.t")
+	registerText(t, environ, "s.t-value", `"int"`)
+	mustRun(t, environ, "\x00\x00\x00\x27\x0b\x02", "produce", "s.t", "--format", "whole", "--raw")
+	for _, command := range []string{"consume s.t --to end", "consume s.t --to end --decode"} {
+		if got := run(strings.Fields(command), environ, ""); got.status == 0 || !strings.Contains(got.stderr, "which the subject s.t-value lacks") {
+			t.Errorf("%s: %+v", command, got)
+		}
+	}
+	must(t, environ, "consume s.t --to end --raw")
+	must(t, environ, "queue create s.t q --attempts 1")
+	if got := run(strings.Fields("work s.t --queue q --drain -- echo ran"), environ, ""); strings.Contains(got.stdout, "ran") {
+		t.Errorf("the worker has run its command: %+v", got)
+	}
+	if got := must(t, environ, "queue dead s.t q"); !strings.Contains(got.stdout, "s.t-value lacks") {
+		t.Errorf("dead letters: %+v", got)
+	}
+}
+
 func TestSubjectsFollowARename(t *testing.T) {
 	t.Parallel()
 	environ := startNode(t)

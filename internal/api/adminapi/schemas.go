@@ -243,4 +243,6 @@ type RecordSchemaRequest struct {
 type RecordSchema struct {
 	Schema *Schema `json:"schema,omitempty"`  // nil if there is none
 	LastID uint32  `json:"last_id,omitempty"` // without a schema: the highest id of any context
+	// Expected says, without a schema, that the topic has a subject with others.
+	Expected bool `json:"expected,omitempty"`
 }

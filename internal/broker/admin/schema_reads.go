@@ -201,7 +201,8 @@ func (c Caller) findRecordSchema(r adminapi.RecordSchemaRequest) (found adminapi
 	registry := c.registry()
 	e, err := registry.OfRecord(payload.Ref(r))
 	if e.Schema == nil {
-		return adminapi.RecordSchema{LastID: registry.LastID()}, err
+		missing := registry.Missing(payload.Ref(r))
+		return adminapi.RecordSchema{LastID: missing.LastID, Expected: missing.Expected}, err
 	}
 	found.Schema, err = c.schemaRowOf(registry, e)
 	return found, err

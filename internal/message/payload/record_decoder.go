@@ -74,6 +74,10 @@ func (d *Decoder) Value(ctx context.Context, topic string, r *galgo.Record) Deco
 		if err != nil {
 			return Decoded{Format: Unknown, Err: err}
 		}
+		// A binary number can look as if it began with an id, but not in a header, nor among values that have a schema.
+		if r.Header(RefHeader(false)) != nil || d.Cluster.expectsSchema(append(originsOf(r), topic)...) {
+			return Decoded{Format: Unknown, Err: fmt.Errorf("the value has %v, which the subject %s lacks; register that schema there, or name the registry that has it", ref, ref.Subject())}
+		}
 		if d.RequireSchema {
 			return Decoded{}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -21,6 +22,8 @@ type Found struct {
 	Schema  *Schema // nil if there is none
 	Subject string  // that has it
 	LastID  uint32  // without a schema: the highest id that the registry has given
+	// Expected says, without a schema, that the topic has a subject for its values. One that names a schema then needs it.
+	Expected bool
 }
 
 // ClusterRegistry is the cluster's own registry as one reader sees it. Readers do not share it, because their rights differ.
@@ -35,6 +38,7 @@ type ClusterRegistry struct {
 
 	// These hold until expiry.
 	missing map[Ref]bool
+	expects map[string]bool // by topic, for those with a missing value; see Found.Expected
 	denied  map[string]bool // by subject
 	lastID  uint32
 	failure error
@@ -48,9 +52,10 @@ func (c *ClusterRegistry) find(ctx context.Context, ref Ref) (Found, error) {
 	if found, ok := c.found[ref]; ok || c.Lookup == nil {
 		return found, nil
 	}
+	_, knowsTopic := c.expects[ref.Topic]
 	if time.Now().After(c.expiry) {
-		c.missing, c.denied, c.failure = nil, nil, nil
-	} else if c.failure != nil || c.missing[ref] || ref.ID > c.lastID+newIDsMax {
+		c.missing, c.expects, c.denied, c.failure = nil, nil, nil, nil
+	} else if c.failure != nil || c.missing[ref] || ref.ID > c.lastID+newIDsMax && (knowsTopic || ref.IsKey) {
 		return Found{}, c.failure
 	}
 	beforeWait(ctx)
@@ -60,9 +65,12 @@ func (c *ClusterRegistry) find(ctx context.Context, ref Ref) (Found, error) {
 		c.failure, c.expiry = outageError{error: err}, time.Now().Add(missingFor)
 	case found.Schema == nil:
 		if c.missing == nil {
-			c.missing, c.expiry = map[Ref]bool{}, time.Now().Add(missingFor)
+			c.missing, c.expects, c.expiry = map[Ref]bool{}, map[string]bool{}, time.Now().Add(missingFor)
 		}
 		c.missing[ref], c.lastID = true, found.LastID
+		if !ref.IsKey {
+			c.expects[ref.Topic] = found.Expected
+		}
 	default:
 		if c.found == nil || c.size > foundMax {
 			c.found, c.size = map[Ref]Found{}, 0
@@ -70,6 +78,11 @@ func (c *ClusterRegistry) find(ctx context.Context, ref Ref) (Found, error) {
 		c.found[ref], c.size = found, c.size+found.Schema.Size()
 	}
 	return found, c.failure
+}
+
+// expectsSchema follows a find that has missed, and reports whether one of the topics has a subject for its values.
+func (c *ClusterRegistry) expectsSchema(topics ...string) bool {
+	return slices.ContainsFunc(topics, func(topic string) bool { return c.expects[topic] })
 }
 
 // findInOrigin follows a find that has missed. A denial is no outage here, or any producer could stop a reader with a header.

@@ -37,7 +37,7 @@ func (v *view) lookUpAs(r *httpapi.Request) {
 		registry := r.Conn.Schemas(ctx, &r.Who)
 		e, err := registry.OfRecord(ref)
 		if e.Schema == nil {
-			return payload.Found{LastID: registry.LastID()}, err
+			return registry.Missing(ref), err
 		}
 		parsed, err := registry.Parse(e.Schema)
 		return payload.Found{Schema: parsed, Subject: e.Name.Subject}, err
