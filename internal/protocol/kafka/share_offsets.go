@@ -140,7 +140,8 @@ func (g *shareGroup) seekQueue(r *request, item kmsg.AlterShareGroupOffsetsReque
 		existed := r.conn.View().Queues().Has(t.Stream, t.ID, g.name)
 		q, refusal := ensureQueue(r, g.name, t)
 		d, result.TopicID = refusal, topicID(t)
-		if !d.failed() && (existed || q.Creator != r.session.Actor) { // Whoever may create a queue may choose its start.
+		choosesStart := !d.failed() && q.Creator == r.session.Actor && (!existed || g.hasDeliveredNothing(t))
+		if !d.failed() && !choosesStart {
 			d = g.checkReset(r, t, q, item.Partitions)
 		}
 		if !d.failed() {
@@ -196,6 +197,18 @@ func (g *shareGroup) checkReset(r *request, t *metadata.Topic, q *queues.Queue, 
 		return newAPIError(kerr.GroupAuthorizationFailed, "the reset would skip or repeat jobs, and %s", detailOf(err))
 	}
 	return apiError{}
+}
+
+// hasDeliveredNothing reports whether the group's queue of a topic is known to be new. Kafka's tools may set its start one
+// partition at a time.
+func (g *shareGroup) hasDeliveredNothing(t *metadata.Topic) bool {
+	for p := range g.view.Partitions(t) {
+		status := g.seen[p.Group]
+		if status.Epoch == 0 || status.Accepted+status.Failed+status.Died > 0 {
+			return false
+		}
+	}
+	return true
 }
 
 // warnOfSkip precedes a seek. Kafka's requests cannot be forced, so unfinished messages only cause a warning.

@@ -112,7 +112,11 @@ func TestAWorkerChoosesTheStartOfItsQueueAndThenSkipsNoJob(t *testing.T) {
 	mailer := c.with("mailer")
 	_, err := c.own.Admin().GrantRole(t.Context(), "mailer", client.RoleGrant{Role: "worker", Topics: []string{crewTopic}, Groups: []string{"crew"}})
 	c.ok(err)
+	mailer.succeeds(shareSeekOf("crew", crewTopic, 7))
 	mailer.succeeds(shareSeekOf("crew", crewTopic, 3))
-	mailer.fails(shareSeekOf("crew", crewTopic, 7), kerr.GroupAuthorizationFailed)
-	mailer.worker().takes("3-9#1", 100)
+	w := mailer.worker()
+	w.takes("3-9#1", 100)
+	w.succeeds(w.acknowledgementOf(acks(3, 9, accept)))
+	w.succeeds(&kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: "crew", MemberID: workerID, MemberEpoch: -1})
+	mailer.fails(shareSeekOf("crew", crewTopic, 0), kerr.GroupAuthorizationFailed)
 }
