@@ -3,6 +3,8 @@ package broker
 import (
 	"time"
 
+	"galgo"
+	"galgo/internal/broker/dispatch"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )
@@ -37,4 +39,18 @@ func (q *Query) Foresee(t *metadata.Topic, change *metadata.TopicAlteration) (su
 		sum.Add(r.Forecast)
 	}
 	return sum, max(stored, sum.Limited+sum.Compacted)
+}
+
+// HasUnfinishedJobs reports whether any queue of a topic may have jobs that it has not finished. It checks no permission.
+func (q *Query) HasUnfinishedJobs(t *metadata.Topic) bool {
+	caller := q.conn.Dispatch(q.ctx, q.by.Actor)
+	for queue := range q.view.Queues().OfTopic(t.Stream, t.ID) {
+		for _, source := range dispatch.SourcesOf(q.view, t, queue) {
+			_, exist, code := caller.Unfinished(source)
+			if exist || code != galgo.CodeOK {
+				return true
+			}
+		}
+	}
+	return false
 }

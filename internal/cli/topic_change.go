@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"galgo"
@@ -52,17 +51,11 @@ func (t *topicChange) explain(err error) error {
 
 // lossOf returns what follows "deletes", or "" if no stored message goes.
 func (t *topicChange) lossOf(effect client.TopicChangeEffect) string {
-	if effect.Deleted == 0 && !effect.AtMost {
+	loss := adminapi.TopicChangeEffect(effect)
+	if !loss.Deletes() {
 		return ""
 	}
-	loss := adminapi.TopicChangeEffect(effect).Describe() + " of " + t.topic.Name
-	switch effect.ByCompaction {
-	case 0:
-		return loss
-	case effect.Deleted:
-		return loss + ", by compaction"
-	}
-	return fmt.Sprintf("%s, %d of them by compaction", loss, effect.ByCompaction)
+	return loss.Describe(" of " + t.topic.Name)
 }
 
 func (t *topicChange) preview(ctx context.Context) error {

@@ -86,7 +86,11 @@ func TestTheForecastSparesWhatIsHeld(t *testing.T) {
 	t.Parallel()
 	environ := withKeyedTopic(t, "--set keep.unread=true")
 	must(t, environ, "consume shop.t --group slow --from start --count 10")
-	must(t, environ, "topic update shop.t --set retention.ms=1") // It needs no unit, because it deletes nothing yet.
+	wantRefusal(t, environ, "topic update shop.t --set retention.ms=30", "would delete 100 of 100 stored messages once they are read")
+	if got, want := effectOf(t, environ, "--set retention.ms=1ms"), (client.TopicChangeEffect{KeepsLess: true, Stored: 100, OnceRead: 100}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+	must(t, environ, "topic update shop.t --set retention.ms=1ms")
 	for change, want := range map[string]client.TopicChangeEffect{
 		"--set keep.unread=false":                       {KeepsLess: true, Stored: 100, Deleted: 100},
 		"--set keep.unread=false --set retention.ms=1d": {KeepsLess: true, Stored: 100},
@@ -95,6 +99,19 @@ func TestTheForecastSparesWhatIsHeld(t *testing.T) {
 		if got := effectOf(t, environ, change); got != want {
 			t.Errorf("%s: got %+v, want %+v", change, got, want)
 		}
+	}
+}
+
+func TestTheForecastNamesUnfinishedJobs(t *testing.T) {
+	t.Parallel()
+	environ := withKeyedTopic(t, "")
+	must(t, environ, "queue create shop.t q")
+	for _, takesJobs := range []bool{true, false} {
+		said := must(t, environ, "topic update shop.t --retention 1ms --dry-run").stderr
+		if !strings.Contains(said, "100 of 100") || strings.Contains(said, "even jobs that a queue has not finished") != takesJobs {
+			t.Errorf("with unfinished jobs: %t: %q", takesJobs, said)
+		}
+		must(t, environ, "queue seek shop.t q --to end --yes")
 	}
 }
 

@@ -39,9 +39,6 @@ func warnOfHolders(ctx context.Context, e *env, c *client.Client, stream, topic 
 	warnOfUnavailable(ctx, e, c, stream, topic)
 	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
 	defer cancel()
-	if isSet(r.Settings, galgo.OptionProtected) {
-		e.say("Warning: The topic is protected, but its retention still deletes the messages that the new limit does not keep.")
-	}
 	if !isSet(r.Settings, schema.ConfigKeepUnread) {
 		d, _ := c.Topic(ctx, stream, topic)
 		if d.DeletesUnread {

@@ -265,7 +265,7 @@ func TestEveryViewSaysThatUnreadMessagesAreKept(t *testing.T) {
 	wantOutput(t, r.environ, "topic get kept.t", "keep.unread true")
 	wantOutput(t, r.environ, "topic list -o words", "1 minute unlimited no protected, keeps unread s.t")
 	wantOutput(t, r.environ, "topic get s.t -o words", "retention.ms 1 minute (deletes unread messages too)")
-	wantExit(t, r.environ, "topic update kept.t --retention 2m", ExitOK, "protected, but its retention still deletes")
+	must(t, r.environ, "topic update kept.t --retention 2m")
 	r.Do("GET /v1/topics?stream=kept", "").Want(200, `"keeps_unread":true`, `"protected":true`)
 
 	wantExit(t, r.environ, "topic create freed.t --retention 1m", ExitOK, "whether or not they have been read", "--keep-unread")

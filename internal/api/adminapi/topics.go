@@ -59,17 +59,39 @@ type TopicChangeEffect struct {
 	Deleted      uint64 `json:"deleted_messages"`
 	ByCompaction uint64 `json:"compacted_messages"` // the part of Deleted that goes when its segments are sealed and compacted
 	AtMost       bool   `json:"deleted_at_most"`    // Deleted is an upper bound
+	// OnceRead counts the further messages that are beyond the new limits, and stay only until their consumers have read them.
+	OnceRead  uint64 `json:"deleted_once_read"`
+	TakesJobs bool   `json:"takes_jobs"` // Deleted may include jobs that a queue has not finished
 }
 
-// Describe returns words such as "91 of 101 stored messages".
-func (e TopicChangeEffect) Describe() string {
+// Deletes reports whether stored messages would go, at once or when they are read.
+func (e TopicChangeEffect) Deletes() bool { return e.Deleted > 0 || e.AtMost || e.OnceRead > 0 }
+
+// Describe returns words such as "91 of 101 stored messages", with a text such as " of shop.orders" behind them.
+func (e TopicChangeEffect) Describe(of string) string {
+	now := fmt.Sprintf("%d of %d stored messages%s", e.Deleted, e.Stored, of)
 	switch {
 	case e.AtMost && e.Deleted == 0:
-		return "messages that cannot be counted now"
+		now = "messages" + of + " that cannot be counted now"
 	case e.AtMost:
-		return fmt.Sprintf("up to %d of %d stored messages", e.Deleted, e.Stored)
+		now = "up to " + now
+	case e.Deleted == 0:
+		return fmt.Sprintf("%d of %d stored messages%s once they are read", e.OnceRead, e.Stored, of)
 	}
-	return fmt.Sprintf("%d of %d stored messages", e.Deleted, e.Stored)
+	switch e.ByCompaction {
+	case 0:
+	case e.Deleted:
+		now += ", by compaction"
+	default:
+		now += fmt.Sprintf(", %d of them by compaction", e.ByCompaction)
+	}
+	if e.OnceRead > 0 {
+		now += fmt.Sprintf(", and %d more once they are read", e.OnceRead)
+	}
+	if e.TakesJobs {
+		now += ", even jobs that a queue has not finished"
+	}
+	return now
 }
 
 // Trim deletes the messages of a partition before an offset, or all for -1.

@@ -162,9 +162,9 @@ func (e Editor) checkUnits(t *metadata.Topic, c Change, whole metadata.TopicAlte
 		if err == nil {
 			byAge.From = without
 		}
-		if effect := e.foresee(t, &byAge); effect.Deleted > 0 || effect.AtMost {
+		if effect := e.foresee(t, &byAge); effect.Deletes() {
 			return schema.InvalidConfig("%s=%s has no unit, and as milliseconds it would delete %s; write the age with its unit, such as %dms or 30d",
-				name, text, effect.Describe(), max(n, 1))
+				name, text, effect.Describe(""), max(n, 1))
 		}
 	}
 	return nil
@@ -179,7 +179,29 @@ func (e Editor) foresee(t *metadata.Topic, change *metadata.TopicAlteration) adm
 	q := e.Conn.QueryNode(e.Context, &broker.Session{Actor: e.Who.Actor})
 	defer q.Done()
 	f, stored := q.Foresee(t, change)
-	return adminapi.TopicChangeEffect{
+	effect := adminapi.TopicChangeEffect{
 		KeepsLess: q.View().KeepsLess(change), Stored: stored, Deleted: f.Limited + f.Compacted, ByCompaction: f.Compacted, AtMost: f.AtMost,
 	}
+	if e.keepsUnread(&change.To, t) { // Consumers are nearly always a little behind, and would hide what a limit deletes a moment later.
+		read := *change
+		read.From, read.To = e.withoutHolds(read.From, t), e.withoutHolds(read.To, t)
+		all, _ := q.Foresee(t, &read)
+		effect.OnceRead = max(all.Limited+all.Compacted, effect.Deleted) - effect.Deleted
+	} else {
+		effect.TakesJobs = effect.Deleted > 0 && q.HasUnfinishedJobs(t)
+	}
+	return effect
+}
+
+func (e Editor) keepsUnread(o *schema.TopicOptions, t *metadata.Topic) bool {
+	return o.Limits(t.Partitions, e.Conn.Options().Topics.KeepUnread).KeepUnread
+}
+
+// withoutHolds returns options under which no consumer holds messages, unless their configs have no room to say so.
+func (e Editor) withoutHolds(o schema.TopicOptions, t *metadata.Topic) schema.TopicOptions {
+	released, err := e.configured(o, t.Partitions, 0, setConfigs(map[string]*string{schema.ConfigKeepUnread: new("false")}))
+	if err != nil {
+		return o
+	}
+	return released
 }

@@ -132,6 +132,7 @@ func TestRecordsThatSomeClientsCannotDecompressAreCompressedAgain(t *testing.T) 
 	for c := compression.Gzip; c <= compression.Zstd; c++ {
 		sent := append(c.Compress(nil, plain[:100]), c.Compress(nil, plain[100:])...)
 		if c == compression.Snappy {
+			//lint:ignore SA1019 Producers have sent this superset of Snappy under its name.
 			sent = s2.Encode(nil, plain)
 		}
 		stored, err := storeWith(new(Decoder), wrap(c, len(many), 0, sent), c)

@@ -31,7 +31,7 @@ async function listen(query, signal) {
     const response = await open({ path: ['changes'], query }, { signal: AbortSignal.any([signal, silence.signal]) });
     outage.set(undefined);
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
-    for (let rest = ''; ; ) {
+    for (let rest = ''; ;) {
       const { value, done } = await reader.read().catch(() => ({ done: true })); // the next attempt tells why
       if (done) return;
       clearTimeout(timer);

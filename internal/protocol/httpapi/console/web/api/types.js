@@ -14,7 +14,10 @@
 /** @typedef {{mirror?: string, protected?: boolean, restoring?: boolean, retention_paused?: boolean}} TopicState */
 /** @typedef {TopicName & TopicState & {partition_count: number, retention: Retention, can: Record<string, boolean>}} TopicRow */
 /** @typedef {{name: string, value: string, default: string, origin: string, has_effect: boolean, changeable: boolean, description?: string}} Setting */
-/** @typedef {{message_count: number, deleted_messages: number, compacted_messages: number, deleted_at_most: boolean}} ChangeEffect */
+/**
+ * @typedef {{message_count: number, deleted_messages: number, compacted_messages: number, deleted_at_most: boolean,
+ *   deleted_once_read: number, takes_jobs: boolean}} ChangeEffect
+ */
 /** @typedef {TopicRow & {settings: Setting[], unused_settings?: Setting[]}} Topic */
 
 /** @typedef {'messages_in' | 'messages_out' | 'bytes_in' | 'bytes_out'} Counter */

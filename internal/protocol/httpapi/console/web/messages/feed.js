@@ -57,7 +57,7 @@ export class Feed {
     const { signal } = this.#searching;
     this.#update({ searching: true });
     try {
-      for (let wanted = pageSize; wanted > 0 && this.state.value.remaining !== 0; ) {
+      for (let wanted = pageSize; wanted > 0 && this.state.value.remaining !== 0;) {
         const { cursor, scanned } = this.state.value;
         const page = await this.#read({ cursor, limit: wanted }, signal);
         wanted -= page.messages.length;
