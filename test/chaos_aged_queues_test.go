@@ -52,7 +52,7 @@ type agedQueue struct {
 
 // useQueues has galgo's workers and a share group do the same jobs, each in a queue of their own, and together in an ordered one.
 func (c *agedChaos) useQueues() {
-	jobs := c.newLedger("app.jobs", "")
+	jobs := c.newLedger("app.jobs", "--key-hash custom") // The writer sends each key to every partition.
 	own, shared, ordered := c.newQueue(jobs, "app.workers", false), c.newQueue(jobs, "app.sharers", false), c.newQueue(jobs, "app.ordered", true)
 	for range 2 {
 		own.workWithGo(c.dial())
