@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"reflect"
-	"regexp"
 	"sync"
 	"time"
 
@@ -125,9 +124,6 @@ func (r *Request) Decode(v any) error {
 	return JSONError(json.Unmarshal(text, v))
 }
 
-// embeddedType matches the name of an embedded Go type, which encoding/json puts into the path of a member.
-var embeddedType = regexp.MustCompile(`\b[A-Z]\w*\.`)
-
 // JSONError converts an error of encoding/json to an error response. It returns nil for nil.
 func JSONError(err error) error {
 	if err == nil {
@@ -142,8 +138,7 @@ func JSONError(err error) error {
 		if e.Field == "" {
 			return Invalid("", "the body is a JSON %s, want %s", e.Value, wanted(e.Type))
 		}
-		field := embeddedType.ReplaceAllString(e.Field, "")
-		return Invalid(field, "%s is a JSON %s, want %s", field, e.Value, wanted(e.Type))
+		return Invalid(e.Field, "%s is a JSON %s, want %s", e.Field, e.Value, wanted(e.Type))
 	}
 	return Invalid("", "the body cannot be read: %v", err)
 }
