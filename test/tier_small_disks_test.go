@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -198,4 +199,36 @@ func (o *overfilled) crashDuringOutage() {
 	o.crash()
 	o.eventually(0, "produce s.t hot", "")
 	o.store.setAway(false)
+}
+
+// The others have room, and so no reason of their own for a checkpoint.
+func TestFullFollowerEvictsOnAFullFilesystem(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	t.Run("ext4", func(t *testing.T) {
+		store, r := losableDirectory(t), &smallCluster{release: newRelease(t, 3)}
+		r.fleet[2].dir = filepath.Join(newFilesystem(t, "ext4", 160e6).dir, "data")
+		for _, s := range r.fleet {
+			s.unset = "GALGO_WAL_"
+			s.env = append(append(s.env, "GALGO_SYSTEM_SHARDS=1"), store.scheduled()...)
+		}
+		r.start()
+		r.c = r.dial(0)
+		r.eventually(0, "topic create s.t --local-retention 7d --set segment.bytes=8MiB", "")
+		r.eventually(0, "backup create", "")
+		store.setAway(true)
+		send := func(megabytes int) {
+			for i := range 5 * megabytes {
+				_, err := r.c.SendMessages(t.Context(), loadStream, loadTopic, galgo.ToPartition(0), []galgo.Message{{Payload: noise()[i*200_000:][:200_000]}})
+				check(t, err)
+			}
+		}
+		until(t, "the small disk is full", func() bool { send(10); return r.fullNodes() > 0 })
+		send(30)
+		store.setAway(false)
+		r.eventually(0, "backup create", "")
+		r.eventually(0, "cluster status", "")
+		r.fleet[1].kill()
+		send(10)
+	})
 }

@@ -71,6 +71,8 @@ type dataGroup struct {
 	catchUp  *catchUp // nil unless it is catching up by checkpoints
 	install  groupInstall
 	repair   groupRepair
+
+	lastUpload vsr.Op // the last OpUploaded that was applied since the start
 }
 
 // hasWork reports whether the group has requests or a purge to handle once this replica becomes the

@@ -239,6 +239,7 @@ func (d *Shard) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 		d.Eraser.noteDropped(g)
 	case partition.OpUploaded: // An evicted file that is not removed yet must now wait for a checkpoint with this upload.
 		d.ckpt.noteDropped(g)
+		g.lastUpload = p.Op
 	}
 	return result
 }

@@ -22,6 +22,10 @@ func (c *Config) quorumLacksSpace(g *dataGroup) bool {
 	return c.Liveness != nil && c.Liveness().LacksSpace(g.replica.Members())
 }
 
+func (c *Config) hasFullReplica(g *dataGroup) bool {
+	return c.Liveness != nil && !c.Liveness().Full.Intersect(g.replica.Members().Set()).Empty()
+}
+
 var errPeersFull = errors.New("the disks of the other replicas are full, and would have to store the new segments too")
 
 // peersAreFuller reports whether the primary's own free space says nothing about that of the backups that it needs. If all

@@ -52,6 +52,7 @@ func (t *Tier) States(enabled []vsr.GroupID) (states []partition.TierState) {
 		return !g.inUploaded
 	})
 	for _, g := range t.uploaded {
+		t.publishUploads(g)
 		states = t.appendState(states, g)
 	}
 	for _, id := range enabled {
@@ -60,6 +61,15 @@ func (t *Tier) States(enabled []vsr.GroupID) (states []partition.TierState) {
 		}
 	}
 	return states
+}
+
+// publishUploads requests a checkpoint with the uploads of a group while another replica is full. That one declines the messages
+// before their ops, so only a checkpoint can tell it which files it may evict (see shortage). It fetches one when the log has
+// released what it lacks.
+func (t *Tier) publishUploads(g *dataGroup) {
+	if g.lastUpload > g.saved.head.Op && t.cfg.hasFullReplica(g) {
+		t.ckpt.request()
+	}
 }
 
 func (t *Tier) appendState(states []partition.TierState, g *dataGroup) []partition.TierState {
