@@ -68,7 +68,7 @@ func TestRustSDKReconnectsIfItKnowsNoOtherNode(t *testing.T) {
 		g.place(1, "elsewhere")
 		g.add(1)
 		later.wantRefusals(2, wire.CommandPing, nil)
-		member.wantRefusals(0, wire.CommandPing, nil)
+		member.wantRefusals(2, wire.CommandPing, nil)
 
 		for _, c := range []*sharedConn{producer, idle, otherSDK, later} {
 			c.conn.Close()
@@ -76,11 +76,6 @@ func TestRustSDKReconnectsIfItKnowsNoOtherNode(t *testing.T) {
 		until(t, "the member is named", func() bool {
 			check, _ := g.own.Admin().CheckStop(ctx, "n0")
 			return strings.Contains(fmt.Sprint(check), member.conn.LocalAddr().String())
-		})
-		g.must(nil, g.own.Admin().RemoveNode(ctx, client.NodeRemoval{Name: "n0", FewerReplicas: true}))
-		until(t, "the member is told to connect again", func() bool {
-			_, _, code := member.exchange(member.frame(wire.CommandPing, 0, nil))
-			return code == galgo.CodeUnauthenticated
 		})
 	})
 }

@@ -9,7 +9,6 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/metadata/topology"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -17,7 +16,8 @@ import (
 // that lasts, all others can be new or at new addresses, and the client would then wait for this node for ever.
 //
 // If a request is refused as unauthenticated, the SDK connects again, reads the list, and repeats the request. Other calls
-// can fail meanwhile, so this is done only to a client that has no other node left.
+// can fail meanwhile, so this is done only to a client that has no other node left. The new session is in no group: the SDK's
+// consumer joins again, and a program that has joined by its own call gets an error, which is better than waiting for ever.
 
 const (
 	// failoverCheckInterval keeps the comparison of the lists, which allocates, off most requests.
@@ -58,7 +58,7 @@ func (l *failoverList) refuses(r *request) bool {
 	m := c.Cluster()
 	stranded := !l.hasOtherNode(&m)
 	c.KnowsOneNode.Store(stranded)
-	if !stranded || l.refusals == failoverRefusalsMax || !isWorthReading(&m) || keepsMembership(c.View(), r.session, &m) || !l.canSignInAgain(r.session) {
+	if !stranded || l.refusals == failoverRefusalsMax || !isWorthReading(&m) || !l.canSignInAgain(r.session) {
 		return false
 	}
 	l.refusals++
@@ -103,15 +103,4 @@ func isWorthReading(m *backend.Membership) bool {
 		}
 	}
 	return hasLeader && hasOther
-}
-
-// keepsMembership reports whether the session is in a consumer group, and this node will stay. A new session is in no group,
-// and a program that has joined by its own call ends with CodeConsumerGroupMemberNotFound. The SDK's consumer would join again,
-// but sends the same requests as such a program, and comes back under another client id.
-func keepsMembership(view *metadata.View, s *broker.Session, m *backend.Membership) bool {
-	for range view.Memberships(s.Client) {
-		self, ok := view.Node(m.Nodes[m.Self].Replica)
-		return !ok || self.State != topology.NodeDraining
-	}
-	return false
 }
