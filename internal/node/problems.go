@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/singleflight"
@@ -29,6 +30,8 @@ type problemFinder struct {
 	node    *Node
 	work    context.Context
 	started time.Time
+	// unscheduled is the last time, in ns since 1970, at which the cluster had nothing to back up.
+	unscheduled atomic.Int64
 	// Concurrent callers share the work, so that clients cannot multiply it, and a loop that hangs is asked only once.
 	shared singleflight.Group
 }

@@ -84,6 +84,9 @@ func (f *problemFinder) examine() *problem.Report {
 	if n.cfg.Store.URL != "" {
 		interval := n.cfg.Backup.Interval
 		if !backup.IsScheduled(x.view) {
+			f.unscheduled.Store(time.Now().UnixNano())
+		}
+		if time.Since(time.Unix(0, f.unscheduled.Load())) < problem.BackupGrace { // The first backup after that needs its time.
 			interval = 0
 		}
 		x.CheckBackups(x.view.Backups(), interval, f.started, time.Now())

@@ -79,7 +79,7 @@ var quotedConstants = map[string][]struct{ constant, phrase string }{
 		{"quota.totalsMax", "up to # series"},
 	},
 	"problems": {
-		{"problem.backupGrace", "three intervals and #"},
+		{"problem.BackupGrace", "three intervals and #"},
 	},
 }
 

@@ -9,13 +9,13 @@ import (
 // A backup is overdue after this many intervals and this grace.
 const (
 	backupIntervalsAlarm = 3
-	backupGrace          = 30 * time.Minute
+	BackupGrace          = 30 * time.Minute
 )
 
 // CheckBackups is for a node that has a store. An interval of 0 means that backups are made only on request.
 func (l *List) CheckBackups(b metadata.Backups, interval time.Duration, started, now time.Time) {
 	newest, exists := b.Newest()
-	age, allowed := now.Sub(time.UnixMicro(int64(newest.Time))), backupIntervalsAlarm*interval+backupGrace
+	age, allowed := now.Sub(time.UnixMicro(int64(newest.Time))), backupIntervalsAlarm*interval+BackupGrace
 	switch {
 	case interval == 0:
 	case exists && age > allowed:
