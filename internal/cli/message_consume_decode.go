@@ -95,7 +95,7 @@ func (v *valueDecoder) useCluster(c *client.Client) {
 			}
 			return payload.Found{LastID: found.LastID, Expected: found.Expected}, err
 		}
-		return payload.Found{Schema: schemafile.ForRecords(*found.Schema), Subject: subjects.ParseName(found.Schema.Subject).Subject}, nil
+		return payload.Found{Schema: schemafile.ForRecords(*found.Schema), Subject: subjects.ParseName(found.Schema.Subject).Subject, Expected: found.Expected}, nil
 	}
 	v.decoder.Cluster.Denies = func(ctx context.Context, subject string) (bool, error) {
 		_, err := c.Admin().Schemas().Config(ctx, subject)

@@ -243,6 +243,6 @@ type RecordSchemaRequest struct {
 type RecordSchema struct {
 	Schema *Schema `json:"schema,omitempty"`  // nil if there is none
 	LastID uint32  `json:"last_id,omitempty"` // without a schema: the highest id of any context
-	// Expected says, without a schema, that the topic has a subject with others.
+	// Expected says that the topic has a subject for its keys or values, whichever were asked for.
 	Expected bool `json:"expected,omitempty"`
 }

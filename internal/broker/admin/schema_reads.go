@@ -200,9 +200,10 @@ func (c Caller) getTopicSchemas(r adminapi.TopicSchemasRequest) (found adminapi.
 func (c Caller) findRecordSchema(r adminapi.RecordSchemaRequest) (found adminapi.RecordSchema, _ error) {
 	registry := c.registry()
 	e, err := registry.OfRecord(payload.Ref(r))
+	found.Expected = registry.HasSubject(payload.Ref(r))
 	if e.Schema == nil {
-		missing := registry.Missing(payload.Ref(r))
-		return adminapi.RecordSchema{LastID: missing.LastID, Expected: missing.Expected}, err
+		found.LastID = registry.LastID()
+		return found, err
 	}
 	found.Schema, err = c.schemaRowOf(registry, e)
 	return found, err

@@ -110,14 +110,14 @@ func (c *Caller) holderOf(ref payload.Ref) (found *subjects.Version) {
 	return found
 }
 
-// Missing says what a reader needs to know after OfRecord has found nothing.
-func (c *Caller) Missing(ref payload.Ref) payload.Found {
+// HasSubject reports whether the table that the last call has read has a subject for a key or a value, which the user may read.
+func (c *Caller) HasSubject(ref payload.Ref) bool {
 	latest := LatestOfTopic(c.Table(), ref.Topic, ref.IsKey)
-	return payload.Found{LastID: c.lastID(), Expected: latest != nil && c.mayReadVersion(latest)}
+	return latest != nil && c.mayReadVersion(latest)
 }
 
-// lastID returns the highest id of any context in the table that the last call has read.
-func (c *Caller) lastID() uint32 {
+// LastID returns the highest id of any context in the table that the last call has read.
+func (c *Caller) LastID() uint32 {
 	last := c.Table().LastID("") // with those that a restore has skipped
 	for context := range c.Table().Contexts() {
 		last = max(last, context.LastID)

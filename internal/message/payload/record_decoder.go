@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -40,7 +41,7 @@ func (d *Decoder) Key(ctx context.Context, topic string, r *galgo.Record) Decode
 	}
 	ref := Ref{Topic: topic, IsKey: true}
 	if body, named := ref.cut(r.Header(RefHeader(true)), r.Key); named {
-		if key := d.byRegistry(ctx, ref, body, r); key.Err == nil || IsOutage(key.Err) || ctx.Err() != nil {
+		if key, _ := d.byRegistry(ctx, ref, body, r); key.Err == nil || IsOutage(key.Err) || ctx.Err() != nil {
 			return key
 		}
 	}
@@ -67,7 +68,8 @@ func (d *Decoder) Value(ctx context.Context, topic string, r *galgo.Record) Deco
 	}
 	switch {
 	case named:
-		if value := d.byRegistry(ctx, ref, body, r); value.Format != "" || jsonscan.IsText(r.Value) {
+		value, expected := d.byRegistry(ctx, ref, body, r)
+		if value.Format != "" || json.Valid(r.Value) { // JSON is readable without the schema that a header names.
 			return value
 		}
 		err := d.Cluster.checkOrigins(ctx, ref, originsOf(r))
@@ -75,7 +77,7 @@ func (d *Decoder) Value(ctx context.Context, topic string, r *galgo.Record) Deco
 			return Decoded{Format: Unknown, Err: err}
 		}
 		// A binary number can look as if it began with an id, but not in a header, nor among values that have a schema.
-		if r.Header(RefHeader(false)) != nil || d.Cluster.expectsSchema(append(originsOf(r), topic)...) {
+		if r.Header(RefHeader(false)) != nil || expected {
 			return Decoded{Format: Unknown, Err: fmt.Errorf("the value has %v, which the subject %s lacks; register that schema there, or name the registry that has it", ref, ref.Subject())}
 		}
 		if d.RequireSchema {
@@ -118,36 +120,39 @@ func (d *Decoder) fileFor(topic string, r *galgo.Record) schema {
 	return cmp.Or(file, d.files[AllTopics])
 }
 
-// byRegistry returns the zero value if no registry is set, and the cluster's does not have the schema.
-func (d *Decoder) byRegistry(ctx context.Context, ref Ref, body afterRef, r *galgo.Record) (missing Decoded) {
+// byRegistry returns the zero value if no registry is set, and the cluster's does not have the schema. expected is
+// Found.Expected, for the topic or one that the record came from.
+func (d *Decoder) byRegistry(ctx context.Context, ref Ref, body afterRef, r *galgo.Record) (missing Decoded, expected bool) {
 	if d.registry != nil {
 		found, err := d.registry.schema(ctx, ref)
 		if err == nil {
-			return d.unlessAmbiguous(ctx, ref, body, d.run(ctx, found, body.of(found), true))
+			return d.unlessAmbiguous(ctx, ref, body, d.run(ctx, found, body.of(found), true)), false
 		}
 		if missing = (Decoded{Format: Unknown, Err: fmt.Errorf("%v: %w", ref, err)}); !errors.Is(err, errNoSuchSchema) {
-			return missing
+			return missing, false
 		}
 	}
 	found, err := d.Cluster.find(ctx, ref)
+	expected = found.Expected
 	for _, ref.Topic = range originsOf(r) {
 		if found.Schema != nil || err != nil {
 			break
 		}
 		found, err = d.Cluster.findInOrigin(ctx, ref)
+		expected = expected || found.Expected
 	}
 	if err != nil {
-		return Decoded{Format: Unknown, Err: fmt.Errorf("%v: %w", ref, err)}
+		return Decoded{Format: Unknown, Err: fmt.Errorf("%v: %w", ref, err)}, expected
 	}
 	if found.Schema == nil {
-		return missing
+		return missing, expected
 	}
 	decoded := d.run(ctx, found.Schema.parsed, body.of(found.Schema.parsed), true)
 	// A subject of no topic counts only if it is named after the record, and that fits: the id may be another registry's.
 	if ref.ID != 0 && !strings.Contains(found.Subject, "-") && (decoded.Err != nil || decoded.Schema != found.Subject) && ctx.Err() == nil {
-		return missing
+		return missing, expected
 	}
-	return decoded
+	return decoded, expected
 }
 
 // unlessAmbiguous returns what the other registry makes of a record, unless the topic's subject in the cluster has its id too.

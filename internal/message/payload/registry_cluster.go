@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -22,7 +21,7 @@ type Found struct {
 	Schema  *Schema // nil if there is none
 	Subject string  // that has it
 	LastID  uint32  // without a schema: the highest id that the registry has given
-	// Expected says, without a schema, that the topic has a subject for its values. One that names a schema then needs it.
+	// Expected says that the topic has a subject. A value that names a schema then needs it.
 	Expected bool
 }
 
@@ -56,7 +55,7 @@ func (c *ClusterRegistry) find(ctx context.Context, ref Ref) (Found, error) {
 	if time.Now().After(c.expiry) {
 		c.missing, c.expects, c.denied, c.failure = nil, nil, nil, nil
 	} else if c.failure != nil || c.missing[ref] || ref.ID > c.lastID+newIDsMax && (knowsTopic || ref.IsKey) {
-		return Found{}, c.failure
+		return Found{Expected: c.expects[ref.Topic]}, c.failure
 	}
 	beforeWait(ctx)
 	found, err := c.Lookup(ctx, ref)
@@ -78,11 +77,6 @@ func (c *ClusterRegistry) find(ctx context.Context, ref Ref) (Found, error) {
 		c.found[ref], c.size = found, c.size+found.Schema.Size()
 	}
 	return found, c.failure
-}
-
-// expectsSchema follows a find that has missed, and reports whether one of the topics has a subject for its values.
-func (c *ClusterRegistry) expectsSchema(topics ...string) bool {
-	return slices.ContainsFunc(topics, func(topic string) bool { return c.expects[topic] })
 }
 
 // findInOrigin follows a find that has missed. A denial is no outage here, or any producer could stop a reader with a header.

@@ -37,10 +37,10 @@ func (v *view) lookUpAs(r *httpapi.Request) {
 		registry := r.Conn.Schemas(ctx, &r.Who)
 		e, err := registry.OfRecord(ref)
 		if e.Schema == nil {
-			return registry.Missing(ref), err
+			return payload.Found{LastID: registry.LastID(), Expected: registry.HasSubject(ref)}, err
 		}
 		parsed, err := registry.Parse(e.Schema)
-		return payload.Found{Schema: parsed, Subject: e.Name.Subject}, err
+		return payload.Found{Schema: parsed, Subject: e.Name.Subject, Expected: registry.HasSubject(ref)}, err
 	}
 	v.schemas.Cluster.Denies = func(ctx context.Context, subject string) (bool, error) {
 		return !r.Conn.Schemas(ctx, &r.Who).MayReadSubject(subject), nil
