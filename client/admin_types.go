@@ -999,7 +999,7 @@ type RecordSchemaRequest struct {
 type RecordSchema struct {
 	Schema *Schema `json:"schema,omitempty"`  // nil if there is none
 	LastID uint32  `json:"last_id,omitempty"` // without a schema: the highest id of any context
-	// Expected says, without a schema, that the topic has a subject with others.
+	// Expected says that the topic has a subject for its keys or values, whichever were asked for.
 	Expected bool `json:"expected,omitempty"`
 }
 
@@ -1019,9 +1019,9 @@ type TopicChangeEffect struct {
 	Deleted      uint64 `json:"deleted_messages"`
 	ByCompaction uint64 `json:"compacted_messages"` // the part of Deleted that goes when its segments are sealed and compacted
 	AtMost       bool   `json:"deleted_at_most"`    // Deleted is an upper bound
-	// OnceRead counts the further messages that are beyond the new limits, and stay only until their consumers have read them.
-	OnceRead  uint64 `json:"deleted_once_read"`
-	TakesJobs bool   `json:"takes_jobs"` // Deleted may include jobs that a queue has not finished
+	// OnceRead is an upper bound for the further messages that are beyond the new limits, and stay only until their consumers have read them.
+	OnceRead    uint64 `json:"deleted_once_read"`
+	MayTakeJobs bool   `json:"may_take_jobs"` // Deleted may include jobs that a queue has not finished
 }
 
 // TopicRef has the names and ids of a topic, and what decides the partition of a key.

@@ -43,11 +43,12 @@ func (q *Query) Foresee(t *metadata.Topic, change *metadata.TopicAlteration) (su
 
 // HasUnfinishedJobs reports whether any queue of a topic may have jobs that it has not finished. It checks no permission.
 func (q *Query) HasUnfinishedJobs(t *metadata.Topic) bool {
-	caller := q.conn.Dispatch(q.ctx, q.by.Actor)
+	caller, clock := q.conn.Dispatch(q.ctx, q.by.Actor), q.conn.broker.clock
+	begun := clock.Now()
 	for queue := range q.view.Queues().OfTopic(t.Stream, t.ID) {
 		for _, source := range dispatch.SourcesOf(q.view, t, queue) {
 			_, exist, code := caller.Unfinished(source)
-			if exist || code != galgo.CodeOK {
+			if exist || code != galgo.CodeOK || clock.Now().Sub(begun) > forecastTime {
 				return true
 			}
 		}

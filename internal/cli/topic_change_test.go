@@ -86,7 +86,7 @@ func TestTheForecastSparesWhatIsHeld(t *testing.T) {
 	t.Parallel()
 	environ := withKeyedTopic(t, "--set keep.unread=true")
 	must(t, environ, "consume shop.t --group slow --from start --count 10")
-	wantRefusal(t, environ, "topic update shop.t --set retention.ms=30", "would delete 100 of 100 stored messages once they are read")
+	wantRefusal(t, environ, "topic update shop.t --set retention.ms=30", "would delete up to 100 of 100 stored messages once they are read")
 	if got, want := effectOf(t, environ, "--set retention.ms=1ms"), (client.TopicChangeEffect{KeepsLess: true, Stored: 100, OnceRead: 100}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
@@ -108,7 +108,7 @@ func TestTheForecastNamesUnfinishedJobs(t *testing.T) {
 	must(t, environ, "queue create shop.t q")
 	for _, takesJobs := range []bool{true, false} {
 		said := must(t, environ, "topic update shop.t --retention 1ms --dry-run").stderr
-		if !strings.Contains(said, "100 of 100") || strings.Contains(said, "even jobs that a queue has not finished") != takesJobs {
+		if !strings.Contains(said, "100 of 100") || strings.Contains(said, "perhaps also jobs that a queue has not finished") != takesJobs {
 			t.Errorf("with unfinished jobs: %t: %q", takesJobs, said)
 		}
 		must(t, environ, "queue seek shop.t q --to end --yes")

@@ -59,9 +59,9 @@ type TopicChangeEffect struct {
 	Deleted      uint64 `json:"deleted_messages"`
 	ByCompaction uint64 `json:"compacted_messages"` // the part of Deleted that goes when its segments are sealed and compacted
 	AtMost       bool   `json:"deleted_at_most"`    // Deleted is an upper bound
-	// OnceRead counts the further messages that are beyond the new limits, and stay only until their consumers have read them.
-	OnceRead  uint64 `json:"deleted_once_read"`
-	TakesJobs bool   `json:"takes_jobs"` // Deleted may include jobs that a queue has not finished
+	// OnceRead is an upper bound for the further messages that are beyond the new limits, and stay only until their consumers have read them.
+	OnceRead    uint64 `json:"deleted_once_read"`
+	MayTakeJobs bool   `json:"may_take_jobs"` // Deleted may include jobs that a queue has not finished
 }
 
 // Deletes reports whether stored messages would go, at once or when they are read.
@@ -76,7 +76,7 @@ func (e TopicChangeEffect) Describe(of string) string {
 	case e.AtMost:
 		now = "up to " + now
 	case e.Deleted == 0:
-		return fmt.Sprintf("%d of %d stored messages%s once they are read", e.OnceRead, e.Stored, of)
+		return fmt.Sprintf("up to %d of %d stored messages%s once they are read", e.OnceRead, e.Stored, of)
 	}
 	switch e.ByCompaction {
 	case 0:
@@ -86,10 +86,10 @@ func (e TopicChangeEffect) Describe(of string) string {
 		now += fmt.Sprintf(", %d of them by compaction", e.ByCompaction)
 	}
 	if e.OnceRead > 0 {
-		now += fmt.Sprintf(", and %d more once they are read", e.OnceRead)
+		now += fmt.Sprintf(", and up to %d more once they are read", e.OnceRead)
 	}
-	if e.TakesJobs {
-		now += ", even jobs that a queue has not finished"
+	if e.MayTakeJobs {
+		now += ", perhaps also jobs that a queue has not finished"
 	}
 	return now
 }

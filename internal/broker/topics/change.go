@@ -182,24 +182,21 @@ func (e Editor) foresee(t *metadata.Topic, change *metadata.TopicAlteration) adm
 	effect := adminapi.TopicChangeEffect{
 		KeepsLess: q.View().KeepsLess(change), Stored: stored, Deleted: f.Limited + f.Compacted, ByCompaction: f.Compacted, AtMost: f.AtMost,
 	}
-	if e.keepsUnread(&change.To, t) { // Consumers are nearly always a little behind, and would hide what a limit deletes a moment later.
+	partitions := change.Partitions + change.Added
+	keeps := change.To.Limits(partitions, e.Conn.Options().Topics.KeepUnread).KeepUnread
+	if keeps { // Consumers are nearly always a little behind, and would hide what a limit deletes a moment later.
 		read := *change
-		read.From, read.To = e.withoutHolds(read.From, t), e.withoutHolds(read.To, t)
+		read.From, read.To = e.withoutHolds(read.From, change.Partitions), e.withoutHolds(read.To, partitions)
 		all, _ := q.Foresee(t, &read)
-		effect.OnceRead = max(all.Limited+all.Compacted, effect.Deleted) - effect.Deleted
-	} else {
-		effect.TakesJobs = effect.Deleted > 0 && q.HasUnfinishedJobs(t)
+		effect.OnceRead = all.Limited - min(all.Limited, f.Limited)
 	}
+	effect.MayTakeJobs = (f.Compacted > 0 || f.Limited > 0 && !keeps) && q.HasUnfinishedJobs(t)
 	return effect
 }
 
-func (e Editor) keepsUnread(o *schema.TopicOptions, t *metadata.Topic) bool {
-	return o.Limits(t.Partitions, e.Conn.Options().Topics.KeepUnread).KeepUnread
-}
-
 // withoutHolds returns options under which no consumer holds messages, unless their configs have no room to say so.
-func (e Editor) withoutHolds(o schema.TopicOptions, t *metadata.Topic) schema.TopicOptions {
-	released, err := e.configured(o, t.Partitions, 0, setConfigs(map[string]*string{schema.ConfigKeepUnread: new("false")}))
+func (e Editor) withoutHolds(o schema.TopicOptions, partitions uint32) schema.TopicOptions {
+	released, err := e.configured(o, partitions, 0, setConfigs(map[string]*string{schema.ConfigKeepUnread: new("false")}))
 	if err != nil {
 		return o
 	}

@@ -167,7 +167,7 @@ func (o TopicOptions) withoutOverridden(old *TopicOptions) TopicOptions {
 	return o
 }
 
-// AsCreatedByIggy settles the options of a create request in Iggy's protocol. Its clients count on unread messages being
+// AsCreatedByIggy normalizes the options of a create request in Iggy's protocol. Its clients count on unread messages being
 // kept, so that is on unless the request turns it off.
 func (o TopicOptions) AsCreatedByIggy(partitions uint32) TopicOptions {
 	o = o.Normalized(partitions, false)
