@@ -117,7 +117,8 @@ func TestJSONInJSONOut(t *testing.T) {
 	must(t, environ, "topic create s.copy")
 	registerText(t, environ, "s.copy-value", `"int"`)
 	mustRun(t, environ, must(t, environ, "consume s.avro --to end -o json").stdout, "topic", "import", "s.copy", "-")
-	wantExactly(t, environ, "consume s.copy --to end", must(t, environ, "consume s.avro --to end --raw").stdout)
+	wantExit(t, environ, "consume s.copy --to end", ExitError, "s.copy-value lacks")
+	wantExactly(t, environ, "consume s.copy --to end --raw", must(t, environ, "consume s.avro --to end --raw").stdout)
 }
 
 func TestTailDecodes(t *testing.T) {
