@@ -90,7 +90,7 @@ func New(o Options, node backend.Backend) *Broker {
 	b.limits.Watch(b.sampleLimits)
 	b.authn = authn.New(authn.Config{Backend: node, Clock: o.Clock, Hasher: o.Hasher, Limits: b.limits, Warn: b.Warn, Unthrottled: o.LoginsUnthrottled, SCRAM: b.OffersSCRAM})
 	b.compression = compression.NewPool(compression.Limits{Wait: b.limits.Wait, Charge: b.budget.Adjust})
-	b.fetch = fetch.New(fetch.Config{Backend: node, Clock: o.Clock, Limits: b.limits, Quotas: b.quotas, Memory: b.budget, Decompression: b.compression, Cold: o.Cold, Warn: b.Warn, ReadAheadMax: o.ReadAheadMax})
+	b.fetch = fetch.New(fetch.Config{Backend: node, Clock: o.Clock, Limits: b.limits, Quotas: b.quotas, Memory: b.budget, Decompression: b.compression, Cold: o.Cold, Warn: b.Warn, ReadAheadMax: o.ReadAheadMax, ReadMemory: o.ByteBudget / 4})
 	b.groups = groups.New(groups.Config{
 		Backend: node, Clock: o.Clock, Fetch: b.fetch, Limits: b.limits, Audit: b.audit, Warn: b.Warn, Delivered: b.counters.Served, Timeout: o.ReplyTimeout, Isolated: o.Isolated,
 		Polls: o.Polls, Home: o.Home,

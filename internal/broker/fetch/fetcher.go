@@ -53,6 +53,8 @@ type Config struct {
 	// while a CPU is idle. On a busy machine it costs a tenth of the throughput, because the messages have left the CPU
 	// cache by the time they are sent.
 	ReadAheadMax int
+	// ReadMemory limits the bytes that reads in progress load from files, besides Memory.
+	ReadMemory int64
 }
 
 // Service creates the fetchers of a node. It is safe for concurrent use.
@@ -60,6 +62,7 @@ type Service struct {
 	access      *access.Service
 	cfg         Config
 	readAheads  *semaphore.Weighted // never waited for
+	reads       readMemory
 	times       TimeIndex
 	uploadTimes TimeIndex // within uploaded segments; it is not saved
 	keys        keyChecks
@@ -69,7 +72,11 @@ type Service struct {
 }
 
 func New(cfg Config) *Service {
-	return &Service{access: access.New(cfg.Clock, cfg.Warn), cfg: cfg, readAheads: semaphore.NewWeighted(int64(cmp.Or(cfg.ReadAheadMax, max(runtime.NumCPU()/2, 1))))}
+	readsMax := cmp.Or(cfg.ReadMemory, defaultReadMemory)
+	return &Service{
+		access: access.New(cfg.Clock, cfg.Warn), cfg: cfg, reads: readMemory{semaphore.NewWeighted(readsMax), readsMax},
+		readAheads: semaphore.NewWeighted(int64(cmp.Or(cfg.ReadAheadMax, max(runtime.NumCPU()/2, 1)))),
+	}
 }
 
 // Fetcher reads for one connection. Only the goroutine that serves its requests may use it.
@@ -273,7 +280,10 @@ func (f *Fetcher) read(ctx context.Context, request *backend.PollRequest, resolv
 			return galgo.CodeOK, nil
 		}
 		disk := f.waiter.Waits().Start()
+		into.share.readMemory, into.Gate = &f.service.reads, &into.share
 		request.Suspect, err = into.plan.ReadOrSuspect(&into.Reply)
+		into.share.release()
+		into.Gate = nil
 		if disk.Stop(); into.Count > 0 {
 			f.cold.pause = 0
 		}

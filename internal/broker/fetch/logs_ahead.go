@@ -113,7 +113,7 @@ func (l *logAhead) release() {
 
 func (a *LogsAhead) add(l *logAhead, r ExpectedRead) {
 	a.read++
-	if !l.Read() || max(l.Reply().Trim(), l.Reply().Bytes) > buffersPerByte*r.Bytes {
+	if !l.Read() || max(l.Reply().Memory(), l.Reply().Bytes) > buffersPerByte*r.Bytes {
 		l.release()
 		return
 	}

@@ -374,7 +374,7 @@ func (f *fetching) take(p *fetched, m *fetch.Messages) {
 func (f *fetching) encode(p *fetched, m *fetch.Messages, style records.Style) {
 	f.takeBuffer()
 	style.Memos = m.Memos
-	memory, before := max(m.Trim(), m.Bytes), len(f.encoder.Shared)
+	memory, before := max(m.Memory(), m.Bytes), len(f.encoder.Shared)
 	style.Share = memory <= (fetchCopies-1)*m.Bytes // A read buffer may be far larger than its messages.
 	longer, plain := f.encoder.Append(f.bytes, m.Chunks, style)
 	if p.shared = f.encoder.Shared[before:]; len(p.shared) > 0 {

@@ -11,9 +11,6 @@ import (
 	"galgo/internal/sys/buffer"
 )
 
-// replyBuffersMax bounds, in bytes, the read buffers that a Reply keeps for its next use.
-const replyBuffersMax = 8 << 20
-
 // Reply holds the messages that a plan has read. Chunks, concatenated, are the batches of the
 // response. They share memory with the store's tail and with the reply's buffers, so they must not
 // be modified, and are valid only until the reply is reused or Reset.
@@ -26,17 +23,23 @@ type Reply struct {
 	// Memos has an entry for each chunk, as far as it reaches. Unless that is nil, readers of the same verified bytes may keep
 	// a value there that they derive from them, such as the checksum of their protocol. It is 0 after a verification.
 	Memos []*atomic.Uint64
+	// Gate, unless it is nil, may delay each part of a file that is about to be loaded.
+	Gate WindowGate
 
 	// Only the first and the last batch can be partial. A partial batch gets a new header.
 	headers *[2][batch.HeaderSize]byte // allocated separately, so that a Reply can be moved
 	slices  int                        // headers in use
 	buffers [][]byte                   // reused for reading; buffers[:used] hold this reply
 	used    int
+	taken   buffer.Holds // of buffers
 	holds   buffer.Holds // of the chunks from the tail
 	passed  int          // bytes of hidden batches
 
 	decompressed []byte // the unused end of a buffer, for the next decompressed batch
 }
+
+// WindowGate lets the owner of a Reply limit the memory of reads that are in progress.
+type WindowGate interface{ Admit(bytes int) }
 
 // Read fills the reply, and verifies every batch in it. It may run on any goroutine while the store
 // keeps changing, but calls on one plan must not overlap.
@@ -117,22 +120,14 @@ func (r *Reply) Reset() {
 	clear(r.Chunks)
 	clear(r.Memos)
 	r.Memos = r.Memos[:0]
-	kept, total := r.buffers[:0], 0
-	for _, b := range r.buffers {
-		total += cap(b)
-		if total <= replyBuffersMax {
-			kept = append(kept, b)
-		}
-	}
-	clear(r.buffers[len(kept):])
-	r.Chunks, r.buffers, r.decompressed = r.Chunks[:0], kept, nil
+	r.taken.Release() // A reply that kept its buffers would multiply them by the most readers that have ever waited at once.
+	clear(r.buffers)
+	r.Chunks, r.buffers, r.decompressed = r.Chunks[:0], r.buffers[:0], nil
 	r.Bytes, r.Count, r.First, r.Last, r.slices, r.used, r.passed = 0, 0, 0, 0, 0, 0, 0
 }
 
-// Trim frees the read buffers that the chunks do not use, and returns the size of the memory that they keep.
-func (r *Reply) Trim() (bytes int) {
-	clear(r.buffers[r.used:])
-	r.buffers = r.buffers[:r.used]
+// Memory returns the bytes that the reply keeps.
+func (r *Reply) Memory() (bytes int) {
 	for _, b := range r.buffers {
 		bytes += cap(b)
 	}
@@ -151,7 +146,9 @@ func (r *Reply) buffer(n int) []byte {
 			return r.buffers[r.used-1][:n]
 		}
 	}
-	b := make([]byte, n)
+	b, memory := buffer.Take(n)
+	r.taken.Add(memory)
+	memory.Release()
 	r.buffers = append(r.buffers, b)
 	last := len(r.buffers) - 1
 	r.buffers[last], r.buffers[r.used] = r.buffers[r.used], r.buffers[last]
@@ -162,6 +159,9 @@ func (r *Reply) buffer(n int) []byte {
 // window is buffer for the next part of a file. While the reply is empty it reuses the earlier buffers, because any number
 // of hidden batches may precede the first message.
 func (r *Reply) window(n int) []byte {
+	if r.Gate != nil {
+		r.Gate.Admit(n)
+	}
 	if r.Count == 0 {
 		r.used, r.decompressed = 0, nil
 	}

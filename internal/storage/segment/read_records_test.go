@@ -32,6 +32,10 @@ func TestRecordsAreReadAheadOnlyForTheSameFetch(t *testing.T) {
 	}
 }
 
+type gateFunc func(bytes int)
+
+func (f gateFunc) Admit(bytes int) { f(bytes) }
+
 func TestBatchThatDoesNotFitIsNotRead(t *testing.T) {
 	r := withRecords(t, 2, 3*windowPiece)
 	r.must(r.save())
@@ -40,7 +44,8 @@ func TestBatchThatDoesNotFitIsNotRead(t *testing.T) {
 	r.st.Plan(Query{Count: 99, Bytes: 5 * windowPiece}, &p)
 	p.Decompression.PassThrough = compression.All
 	buffer := bytes.Repeat([]byte{1}, windowMax)
-	reply := Reply{buffers: [][]byte{buffer}}
+	var reply Reply
+	reply.Gate = gateFunc(func(int) { reply.buffers = [][]byte{buffer} })
 	r.must(p.Read(&reply))
 	if read := len(bytes.TrimRight(buffer, "\x01")); reply.Count != 3 || read != reply.Bytes+batch.HeaderSize {
 		t.Errorf("%d bytes are read for %d messages in %d bytes", read, reply.Count, reply.Bytes)

@@ -202,7 +202,7 @@ func TestMemoryStaysUntilItsLastUserHasEnded(t *testing.T) {
 			p.Reset()
 			return func() error {
 				defer reply.Reset()
-				if reply.Trim() < len(want) || !bytes.Equal(reply.Chunks[0], want) {
+				if reply.Memory() < len(want) || !bytes.Equal(reply.Chunks[0], want) {
 					return errors.New("it has other bytes, or does not count their memory")
 				}
 				return nil

@@ -17,7 +17,7 @@ const (
 	sizeMin = 8 << 10
 	sizeMax = 1 << sizeBits
 
-	sizeBits = 22
+	sizeBits = 23
 	// stepBits divides each doubling of the size into 16 classes, so that at most a sixteenth of a buffer is unused.
 	stepBits = 4
 )
