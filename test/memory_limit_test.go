@@ -3,16 +3,13 @@
 package test
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -21,7 +18,6 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/protocol/iggy/wire"
-	"galgo/internal/testutil/subprocess"
 	"galgo/internal/testutil/testenv"
 )
 
@@ -59,19 +55,23 @@ func newMemoryGroup(t *testing.T, limit int) string {
 	return dir
 }
 
-// startInMemory starts a server with default sizes, alone in a control group.
-func startInMemory(t *testing.T, program string, limit int) *server {
-	group := newMemoryGroup(t, limit)
-	s := newServer(t)
+// limitMemory has a server run with default sizes, alone in a control group.
+func (s *server) limitMemory(t *testing.T, program string, limit int) {
 	// The shell joins the group first, as the server reads its limit at the start.
-	cmd := exec.Command("sh", "-c", `echo $$ > "$1/cgroup.procs" && exec "$2" server`, "sh", group, program)
-	cmd.Env = slices.DeleteFunc(s.environment(), func(v string) bool { return strings.HasPrefix(v, "GALGO_WAL_") })
-	s.output = new(bytes.Buffer)
-	cmd.Stderr, cmd.SysProcAttr = s.output, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	var err error
-	s.cmd, err = subprocess.Start(cmd)
-	check(t, err)
-	s.await()
+	script := fmt.Sprintf("#!/bin/sh\necho $$ > '%s/cgroup.procs' && exec '%s' \"$@\"\n", newMemoryGroup(t, limit), program)
+	s.binary, s.unset = filepath.Join(t.TempDir(), "galgo"), "GALGO_WAL_"
+	check(t, os.WriteFile(s.binary, []byte(script), 0o700))
+	t.Cleanup(func() { // before the group is removed
+		if s.cmd != nil {
+			s.kill()
+		}
+	})
+}
+
+func startInMemory(t *testing.T, program string, limit int) *server {
+	s := newServer(t)
+	s.limitMemory(t, program, limit)
+	s.start()
 	return s
 }
 

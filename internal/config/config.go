@@ -11,6 +11,7 @@ type Config struct {
 	DisplayConfig   bool          // show the configuration at start
 	ShutdownTimeout time.Duration // how long a graceful shutdown may take before it is aborted
 	CPUs            int           // that the process may use, or 0
+	Memory          ByteSize      // likewise; see FitMemory
 	Fresh           bool          // remove the data directory before the start; only a flag sets it
 	NewCluster      bool          // an empty node may found a cluster; only a flag sets it
 	Replace         bool          // start with an empty directory to replace a lost disk; only a flag sets it

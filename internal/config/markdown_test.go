@@ -168,8 +168,8 @@ func TestDocsListEverySetting(t *testing.T) {
 	documented := map[any]bool{ // begins with the fields that have no row in keys
 		&c.Fresh: true, &c.Replace: true, &c.NewCluster: true, // flags
 		&c.Kafka.PretendReplicas: true, // galgo dev
-		&c.CPUs:                  true,
-		&c.Cluster.Nodes:         true, &c.HTTP.JWT.TrustedIssuers: true, // arrays of tables
+		&c.CPUs:                  true, &c.Memory: true,
+		&c.Cluster.Nodes: true, &c.HTTP.JWT.TrustedIssuers: true, // arrays of tables
 		&c.HTTP.TLS.SelfSigned: true, &c.TLS.SelfSigned: true, // not settings: these sections never generate a certificate
 	}
 	for i := range keys {

@@ -108,7 +108,6 @@ func TestBadValues(t *testing.T) {
 		{"margin above half", env("GALGO_METADATA_CHECKPOINT_MARGIN=8193"), []string{"metadata.checkpoint_margin", "64 to 8192"}},
 		{"wal limit", env("GALGO_WAL_LIMIT=100 MiB"), []string{"wal.limit", "128 MiB"}},
 		{"connection below a frame", env("GALGO_LIMITS_BYTES_PER_CONNECTION=1 MiB"), []string{"limits.bytes_per_connection", "64 MiB"}},
-		{"budget below a connection", env("GALGO_SYSTEM_MEMORY_BUDGET=100 MiB"), []string{"system.memory_budget", "128 MiB"}},
 		{"one port twice", env("GALGO_HTTP_ADDRESS=0.0.0.0:8090"), []string{"http.address", "another port than tcp.address"}},
 		{"nobody can reach it", LoadInput{Env: []string{"GALGO_TCP_ENABLED=false", "GALGO_QUIC_ENABLED=false", "GALGO_WEBSOCKET_ENABLED=false"}}, []string{"tcp.enabled", "quic.enabled", "websocket.enabled"}},
 		{"TLS without a certificate", LoadInput{Env: []string{"GALGO_TCP_TLS_ENABLED=true", "GALGO_TCP_TLS_SELF_SIGNED=false"}}, []string{"tcp.tls.cert_file", "tcp.tls.self_signed"}},

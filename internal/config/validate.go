@@ -122,10 +122,6 @@ func (v *validation) sizes(c *Config) {
 		v.add("limits.bytes_per_connection", c.Limits.BytesPerConnection.String(),
 			"want at least message_bus.max_message_size, "+c.MessageBus.MaxMessageSize.String())
 	}
-	if budget := c.System.MemoryBudget; budget < c.Limits.BytesPerConnection {
-		v.add("system.memory_budget", budget.String(),
-			"want at least limits.bytes_per_connection, "+c.Limits.BytesPerConnection.String())
-	}
 }
 
 // The journal needs slotsPerDepth slots for each operation that may be in flight, counting at least

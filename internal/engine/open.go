@@ -103,7 +103,7 @@ type Options struct {
 	// through Deliver.
 	Network    replica.Network
 	Timing     vsr.Timing
-	QueueBytes uint64 // See data.Config.
+	QueueBytes uint64 // See data.Config. 0 follows the memory.
 
 	Clock  sched.Clock
 	Clocks sched.Clocks  // They time leases, and show a cluster node that its process was paused.
@@ -309,7 +309,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		IsMemberIDIssued: func(id uint64) bool { return e.View().IsMemberIDIssued(id) },
 		Ranges:           o.Ranges, TransactionForgotten: limits{e}.transactionForgotten,
 		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random, IsRemote: e.Locator.IsRemote, Histories: o.histories(e),
-		Clocks: o.Clocks, QueueBytes: o.QueueBytes, Applied: o.Applied,
+		Clocks: o.Clocks, QueueBytes: cmp.Or(o.QueueBytes, min(uint64(c.QueuesMemory())/uint64(c.System.Shards), partition.ShardQueueBytesMax)), Applied: o.Applied,
 		NeverGathered: e.neverGathered(), AwaitsRaise: func() bool { return e.View().Level() < e.levelServed },
 		UnsyncedMax: max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})

@@ -41,7 +41,7 @@ func newSpaceManager(d disk.Disk, dir *disk.OS, c *config.Config, sources config
 		log.Info("using smaller logs than the default, because the disk is small", "wal.file_size", c.WAL.FileSize, "wal.limit", c.WAL.Limit)
 	}
 	return space.New(space.Options{
-		Disk: d, Free: dir.Free, LogFile: int64(c.WAL.FileSize), Unwritten: TailsBytes, Note: log.Warn,
+		Disk: d, Free: dir.Free, LogFile: int64(c.WAL.FileSize), Unwritten: int64(c.TailsMemory()), Note: log.Warn,
 		IsSparse: func(name string) bool { return isSparse(filepath.Join(dir.Dir(), name)) },
 	})
 }

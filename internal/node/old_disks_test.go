@@ -43,7 +43,7 @@ func oldDisks(t *testing.T, cfg []config.Config, level schema.Level) (disks []*m
 		d := empty()
 		keys, err := Keys(c.System.Encryption)
 		o := engine.Options{
-			LevelServed: schema.Level1, Keys: keys, Config: c, Clock: wallClock{}, Clocks: newClocks(), Random: randomUint64, Tails: TailsBytes, SegmentFiles: 64, UnsyncedSegments: 64,
+			LevelServed: schema.Level1, Keys: keys, Config: c, Clock: wallClock{}, Clocks: newClocks(), Random: randomUint64, Tails: int64(c.TailsMemory()), SegmentFiles: 64, UnsyncedSegments: 64,
 			Members: groups.NewMembers(metadata.Home{}, c.ConsumerGroup.RebalancingTimeout), Fail: func(err error) { t.Error(err) }, Note: func(string, ...any) {},
 			Loop: func() engine.Loop {
 				loops[i] = append(loops[i], newLoop())

@@ -23,9 +23,6 @@ import (
 	"galgo/internal/storage/superblock"
 )
 
-// TailsBytes limits the total size of the recent batches that all partitions keep in memory.
-const TailsBytes = 256 << 20
-
 // openDirectory opens and locks the data directory. With --fresh it then removes the content, but
 // not before it holds the lock, as another server may be using the directory.
 func openDirectory(c config.Config) (*disk.OS, error) {
@@ -61,7 +58,7 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	}
 	n.files = divideFiles(host.FilesAllowed(), n.cfg.Limits.Connections)
 	o := engine.Options{
-		Keys: keys, Config: n.cfg, Clock: wallClock{}, Clocks: newClocks(), Random: randomUint64, Tails: TailsBytes, TrustBodies: true, Fail: n.fail, Note: n.note,
+		Keys: keys, Config: n.cfg, Clock: wallClock{}, Clocks: newClocks(), Random: randomUint64, Tails: int64(n.cfg.TailsMemory()), TrustBodies: true, Fail: n.fail, Note: n.note,
 		SegmentFiles: n.files.segments, UnsyncedSegments: n.files.unsynced, Space: n.space, EraseAfter: eraseAfter,
 		Loop: func() engine.Loop {
 			l := newLoop()

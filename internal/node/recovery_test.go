@@ -477,7 +477,7 @@ func (d *disaster) offline(i int) engine.Options {
 	keys, err := Keys(d.cfg[i].System.Encryption)
 	d.must(nil, err)
 	return engine.Options{
-		Config: d.cfg[i], Keys: keys, Node: membership.NodeID(i), Nodes: len(d.cfg), Clock: wallClock{}, Clocks: newClocks(), Random: randomUint64, Tails: TailsBytes,
+		Config: d.cfg[i], Keys: keys, Node: membership.NodeID(i), Nodes: len(d.cfg), Clock: wallClock{}, Clocks: newClocks(), Random: randomUint64, Tails: int64(d.cfg[i].TailsMemory()),
 		SegmentFiles: 8, UnsyncedSegments: 8, Members: groups.NewMembers(metadata.Home{}, time.Second), Fail: func(error) {}, Note: func(string, ...any) {},
 	}
 }

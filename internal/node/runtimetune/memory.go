@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"galgo/internal/config"
-	"galgo/internal/node"
 	"galgo/internal/node/host"
 )
 
@@ -31,28 +30,16 @@ const overheadBytes = 512 << 20
 // memoryLimit returns the Go memory limit of a server in bytes. Near the limit, the collector runs
 // continuously.
 func memoryLimit(c config.Config, allowed int64) int64 {
-	limit := int64(c.System.MemoryBudget) + node.TailsBytes + overheadBytes
-	if allowed > 0 {
-		limit = min(limit, heapLimit(allowed))
-	}
-	return limit
+	c.Memory = config.ByteSize(allowed)
+	return int64(min(c.System.MemoryBudget+c.TailsMemory()+overheadBytes, c.HeapMemory()))
 }
 
-// heapLimit returns the part of the process's memory that the Go runtime may use. The rest is for
-// what the runtime does not count: the executable, and the kernel's socket and file buffers.
-func heapLimit(allowed int64) int64 { return allowed - allowed/8 }
-
-// FitConfig records the CPUs, and sizes the request budget for the memory that the process may use. By default the budget
-// is half of the memory that remains after the partitions' in-memory tails, because completed
-// requests remain as garbage for a while.
+// FitConfig records the CPUs and the memory that the process may use. The memory is 0 if it is unknown.
 func FitConfig(c *config.Config, s *config.Sources, allowed int64) {
 	c.CPUs = min(runtime.NumCPU(), runtime.GOMAXPROCS(0)) // The second follows a CPU quota.
-	if allowed == 0 {
-		return
+	if allowed > 0 {
+		c.FitMemory(s, config.ByteSize(allowed))
 	}
-	available := max(0, heapLimit(allowed)-node.TailsBytes)
-	c.FitBudget(s, config.ByteSize(available/2), config.ByteSize(available), config.ByteSize(allowed))
-	c.FitPartitions(s, config.ByteSize(allowed))
 }
 
 // memoryWatch tracks the memory that the process may use, because the limit of a container can

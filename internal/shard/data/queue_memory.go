@@ -22,6 +22,8 @@ type queueMemory struct {
 // creatorsInterval is the age in µs at which queueMemory.byCreator is counted again.
 const creatorsInterval = 1e6
 
+func (m *queueMemory) limit() uint64 { return cmp.Or(m.cfg.QueueBytes, partition.ShardQueueBytesMax) }
+
 // measure updates the size of a group's queues.
 func (m *queueMemory) measure(g *dataGroup) {
 	if q := &g.queues; q.measuredAt != g.machine.Op() {
@@ -41,7 +43,7 @@ func (m *queueMemory) resize(g *dataGroup, bytes uint64) {
 // three quarters of what the other users leave, and a queue half of what its user's other queues leave of that. So the large
 // ones stop while there is still room for the others.
 func (m *queueMemory) isCrowded(g *dataGroup, id uint32, now int64) bool {
-	limit, used := cmp.Or(m.cfg.QueueBytes, partition.ShardQueueBytesMax), m.bytes.Load()
+	limit, used := m.limit(), m.bytes.Load()
 	if used < limit {
 		m.byCreator = nil
 		return false

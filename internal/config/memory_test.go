@@ -6,7 +6,7 @@ func TestFitPartitions(t *testing.T) {
 	for set, want := range map[int]int{0: 43_690, 100_000: 100_000} {
 		c := Default()
 		c.Metadata.PartitionsMax = set
-		if c.FitPartitions(&Sources{of: map[string]Source{}}, 1<<30); c.Metadata.PartitionsMax != want {
+		if c.FitMemory(&Sources{of: map[string]Source{}}, 1<<30); c.Metadata.PartitionsMax != want {
 			t.Errorf("set to %d, it is %d with 1 GiB of memory, want %d", set, c.Metadata.PartitionsMax, want)
 		}
 	}

@@ -1,0 +1,66 @@
+package config
+
+import "fmt"
+
+// The memory of a node is divided here, and nowhere else. Each part has a share that follows the memory of the process, up to a
+// size beyond which it gains nothing.
+const (
+	// unknownMemory stands for a machine that does not tell its memory. Every share has its full size there.
+	unknownMemory = 1 << 40
+	// fixedMemory is what a node takes whatever it does, mostly for the hashes of passwords.
+	fixedMemory = 64 << 20
+
+	tailsFraction, tailsMax = 8, 256 << 20
+	// Queues may grow to twice their limit, and take up to three times that while they are saved or loaded.
+	queuesFraction = 16
+	// memoryPerPartition is twice the memory of an idle partition and its topic, which leaves half for the rest of the node.
+	memoryPerPartition = 24 << 10
+	// memoryPerConnection is about three times the stacks and buffers of a busy connection, which no budget counts.
+	memoryPerConnection = 128 << 10
+)
+
+func (c *Config) memory() ByteSize {
+	if c.Memory == 0 {
+		return unknownMemory
+	}
+	return c.Memory
+}
+
+// HeapMemory returns the part of the memory that the Go runtime may use. The rest is for what it does not count: the executable,
+// and the kernel's buffers of sockets and files.
+func (c *Config) HeapMemory() ByteSize { return c.memory() - c.memory()/8 }
+
+// TailsMemory limits the newest batches that all partitions keep in memory.
+func (c *Config) TailsMemory() ByteSize { return min(c.memory()/tailsFraction, tailsMax) }
+
+// QueuesMemory is the size of the queues of all shards from which each queue has only a share.
+func (c *Config) QueuesMemory() ByteSize { return c.memory() / queuesFraction }
+
+// ColdReadMemory returns the most that reads of the cold tier take of system.memory_budget.
+func (c *Config) ColdReadMemory() ByteSize { return max(c.System.MemoryBudget/8, 16<<20) }
+
+// FitMemory records the memory that the process may use, and derives the settings that follow it, unless they were set.
+func (c *Config) FitMemory(s *Sources, memory ByteSize) {
+	c.Memory = memory
+	derived := Source{LayerDefault, fmt.Sprintf("default for %v of memory", memory)}
+	if c.Metadata.PartitionsMax == 0 { // A node with more partitions than fit cannot even start again.
+		c.Metadata.PartitionsMax, s.of["metadata.partitions_max"] = int(memory/memoryPerPartition), derived
+	}
+	fitting := int(memory / memoryPerConnection)
+	if c.Limits.Connections > fitting && s.Of("limits.connections").Layer == LayerDefault {
+		c.Limits.Connections, s.of["limits.connections"] = fitting, derived
+	}
+
+	const name = "system.memory_budget"
+	k, budget := byName[name], &c.System.MemoryBudget
+	left := c.HeapMemory() - min(c.HeapMemory(), fixedMemory+c.TailsMemory()+2*c.QueuesMemory())
+	// Requests get half of what is left, because those that are done stay as garbage for a while.
+	half := max(left/2, ByteSize(k.bound(k.min)))
+	if *budget > half && s.Of(name).Layer == LayerDefault {
+		*budget, s.of[name] = half, derived
+	}
+	if *budget > left {
+		s.Warnings = append(s.Warnings, fmt.Sprintf("%s = %v does not fit: the process may use %v of memory, which leaves %v for it; "+
+			"give the process more memory, or lower a budget that you have set", name, *budget, memory, left))
+	}
+}

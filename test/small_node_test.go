@@ -1,0 +1,173 @@
+//go:build linux
+
+package test
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
+
+	"galgo"
+	"galgo/client"
+	"galgo/internal/testutil/testenv"
+)
+
+// Nodes with little memory live through loads that are far larger than it, and start again.
+func TestLoadsInLittleMemory(t *testing.T) {
+	testenv.Long(t)
+	loads := map[string]func(*release){"queue": growQueue, "readers": readSlowly, "producers": produceInAllSizes}
+	for _, c := range []struct{ nodes, mebibytes int }{{1, 256}, {1, 512}, {3, 256}, {3, 512}} {
+		for name, load := range loads {
+			t.Run(fmt.Sprintf("%s/%dx%dMiB", name, c.nodes, c.mebibytes), func(t *testing.T) {
+				r := newRelease(t, c.nodes)
+				for _, s := range r.fleet {
+					s.env = append(s.env, "GALGO_SYSTEM_SHARDS=1", "GALGO_KAFKA_ANONYMOUS_USER=iggy")
+					s.limitMemory(t, shippedBinary(t), c.mebibytes<<20)
+				}
+				r.start()
+				defer func() {
+					for _, s := range r.fleet {
+						if t.Failed() && s.cmd != nil && peakMemory(s.cmd.Process.Pid) == 0 {
+							t.Errorf("the node at %s has died", s.address)
+						}
+					}
+				}()
+				load(r)
+				for _, s := range r.fleet {
+					s.mustRun()
+					t.Logf("at most %d MiB were resident", peakMemory(s.cmd.Process.Pid)>>20)
+					s.kill()
+				}
+				r.start()
+				r.eventually(0, "topic delete s.t --yes", "")
+				for _, s := range r.fleet {
+					s.mustHaveSurvived(nil)
+				}
+			})
+		}
+	}
+}
+
+// growQueue leaves a dead letter and a waiting job for ever more keys, until the queue begins no new jobs.
+func growQueue(r *release) {
+	const keys, reason = 50_000, "the payment provider has declined the card, and gives no reason for it"
+	ctx, c := r.t.Context(), r.dial(0)
+	r.eventually(0, "topic create s.t", "")
+	r.eventually(0, "queue create s.t q --ordered --dead-letter-stops-key", "")
+	k, err := kgo.NewClient(kgo.SeedBrokers(r.kafka...), kgo.DefaultProduceTopic("s.t"))
+	r.check(err)
+	defer k.Close()
+	isFull := func() bool {
+		out, _ := r.run(0, "cluster status --output json")
+		return strings.Contains(out, `"queue_full"`)
+	}
+	for round := 0; ; round++ {
+		var records []*kgo.Record
+		for i := range 2 * keys {
+			records = append(records, kgo.KeyStringRecord(fmt.Sprint(round, "-", i%keys), "job"))
+		}
+		r.check(k.ProduceSync(ctx, records...).FirstErr())
+		for left := keys; left > 0; {
+			jobs, err := c.Queue("s.t", "q").Receive(ctx, client.ReceiveOptions{Max: 5000, Wait: time.Second, Lease: time.Hour})
+			r.check(err)
+			if len(jobs) == 0 && isFull() {
+				r.t.Logf("the queue has stopped at %d keys", (round+1)*keys-left)
+				return
+			}
+			acks := client.AckAll(jobs, client.AckReject)
+			for i := range acks {
+				acks[i].Reason = reason
+			}
+			r.check(c.Queue("s.t", "q").Acknowledge(ctx, acks))
+			left -= len(jobs)
+		}
+	}
+}
+
+// produceInAllSizes has Kafka's producers send small batches, and Iggy's large ones, all at once.
+func produceInAllSizes(r *release) {
+	const partitions = 32
+	createTopic(r.t, r.dial(0), partitions)
+	var sending errgroup.Group
+	for i := range 100 {
+		k, err := kgo.NewClient(kgo.SeedBrokers(r.kafka...), kgo.DefaultProduceTopic("s.t"), kgo.ProducerBatchCompression(kgo.NoCompression()))
+		r.check(err)
+		defer k.Close()
+		sending.Go(func() (err error) {
+			size, count := 1000, 200
+			if i%3 == 0 {
+				size, count = 900_000, 8
+			}
+			for ; count > 0 && err == nil; count-- {
+				err = k.ProduceSync(r.t.Context(), kgo.SliceRecord(noise()[count*1000:][:size])).FirstErr()
+			}
+			return err
+		})
+	}
+	for p := range uint32(partitions) {
+		c := r.dial(int(p) % len(r.fleet))
+		sending.Go(func() error {
+			_, err := c.SendMessages(r.t.Context(), loadStream, loadTopic, galgo.ToPartition(p), []galgo.Message{{Payload: noise()[:5e6]}})
+			return cmp.Or(err, sendMebibytes(r.t, c, p, 6))
+		})
+	}
+	r.check(sending.Wait())
+}
+
+// readSlowly has many of Kafka's consumers fetch a backlog with the usual sizes, over a slow network.
+func readSlowly(r *release) {
+	const partitions, readers, piece = 8, 2000, 16 << 10
+	c := r.dial(0)
+	createTopic(r.t, c, partitions)
+	fetch := kmsg.NewPtrFetchRequest()
+	fetch.Version, fetch.MaxBytes, fetch.MinBytes, fetch.MaxWaitMillis = 12, 50<<20, 1, 500
+	fetch.Topics = []kmsg.FetchRequestTopic{{Topic: "s.t"}}
+	for p := range uint32(partitions) {
+		for range 20 {
+			batch := make([]galgo.Message, 1000)
+			for i := range batch {
+				batch[i].Payload = noise()[i*1000:][:1000]
+			}
+			_, err := c.SendMessages(r.t.Context(), loadStream, loadTopic, galgo.ToPartition(p), batch)
+			r.check(err)
+		}
+		from := kmsg.NewFetchRequestTopicPartition()
+		from.Partition, from.PartitionMaxBytes = int32(p), 1<<20
+		fetch.Topics[0].Partitions = append(fetch.Topics[0].Partitions, from)
+	}
+	request := kmsg.NewRequestFormatter().AppendRequest(nil, fetch, 1)
+	var reading errgroup.Group
+	for range readers {
+		reading.Go(func() error {
+			conn, err := net.Dial("tcp", r.kafka[0])
+			if err != nil {
+				return err
+			}
+			defer conn.Close()
+			conn.(*net.TCPConn).SetReadBuffer(piece)
+			conn.Write(request)
+			// The server may shorten a response, or end a connection that is too slow.
+			for got := int64(0); got < 20*piece; time.Sleep(time.Second / 2) {
+				conn.SetReadDeadline(time.Now().Add(5 * time.Second))
+				n, err := io.CopyN(io.Discard, conn, piece)
+				if got += n; err != nil {
+					break
+				}
+			}
+			return nil
+		})
+	}
+	r.check(reading.Wait())
+	out, status := r.run(0, "produce s.t served")
+	if status != 0 {
+		r.t.Fatal(out)
+	}
+}
