@@ -110,7 +110,7 @@ func (v *valueDecoder) useCluster(c *client.Client) {
 func (v *valueDecoder) warnOfForeignID(ref payload.Ref) {
 	if v.warned != nil && !v.warned[ref.Topic] {
 		v.warned[ref.Topic] = true
-		v.e.say("Warning: values of %s seem to have %v, which the subject %s lacks, so they are searched and printed as bytes. "+
+		v.e.say("Warning: values of %s seem to have %v, which the subject %s lacks, so they are not decoded. "+
 			"If the topic has records of another, register their schemas under that subject.", ref.Topic, ref, ref.Subject())
 	}
 }
