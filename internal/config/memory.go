@@ -2,8 +2,7 @@ package config
 
 import "fmt"
 
-// The memory of a node is divided here, and nowhere else. Each part has a share that follows the memory of the process, up to a
-// size beyond which it gains nothing.
+// The large parts of a node have shares that follow the memory of the process, up to a size beyond which they gain nothing.
 const (
 	// unknownMemory stands for a machine that does not tell its memory. Every share has its full size there.
 	unknownMemory = 1 << 40

@@ -280,10 +280,7 @@ func (f *Fetcher) read(ctx context.Context, request *backend.PollRequest, resolv
 			return galgo.CodeOK, nil
 		}
 		disk := f.waiter.Waits().Start()
-		into.share.readMemory, into.Gate = &f.service.reads, &into.share
-		request.Suspect, err = into.plan.ReadOrSuspect(&into.Reply)
-		into.share.release()
-		into.Gate = nil
+		request.Suspect, err = f.service.reads.read(into)
 		if disk.Stop(); into.Count > 0 {
 			f.cold.pause = 0
 		}

@@ -33,13 +33,8 @@ type LogsAhead struct {
 
 	mu           sync.Mutex  // guards what follows, once the reads have ended
 	expiry       clock.Timer // nil after Drop
-	held         []*logAhead
+	held         []*partition.ReadAhead
 	read, served int
-}
-
-type logAhead struct {
-	partition.ReadAhead
-	lender *Messages // of the buffers
 }
 
 // buffersPerByte limits the read buffers of an ExpectedRead to a multiple of its size.
@@ -83,7 +78,7 @@ func (a *LogsAhead) lock() {
 }
 
 // planAhead returns nil unless the read is from a file.
-func (f *Fetcher) planAhead(ctx context.Context, r ExpectedRead) *logAhead {
+func (f *Fetcher) planAhead(ctx context.Context, r ExpectedRead) *partition.ReadAhead {
 	if stats := &r.Log.Stats; stats.Remote || stats.Behind || ctx.Err() != nil {
 		return nil
 	}
@@ -94,27 +89,18 @@ func (f *Fetcher) planAhead(ctx context.Context, r ExpectedRead) *logAhead {
 		return nil
 	}
 	m.plan.Decompression = partition.Decompression{Pool: f.service.cfg.Decompression, PassThrough: r.Log.PassThrough}
-	l := &logAhead{lender: m}
-	l.swapBuffers()
+	defer m.release()
+	l := new(partition.ReadAhead)
 	if reply.Code != galgo.CodeOK || !l.Expect(&m.plan) {
-		l.release()
 		return nil
 	}
-	m.plan.Reset()
 	return l
 }
 
-func (l *logAhead) swapBuffers() { *l.Reply(), l.lender.Reply = l.lender.Reply, *l.Reply() }
-
-func (l *logAhead) release() {
-	l.swapBuffers()
-	l.lender.release()
-}
-
-func (a *LogsAhead) add(l *logAhead, r ExpectedRead) {
+func (a *LogsAhead) add(l *partition.ReadAhead, r ExpectedRead) {
 	a.read++
 	if !l.Read() || max(l.Reply().Memory(), l.Reply().Bytes) > buffersPerByte*r.Bytes {
-		l.release()
+		l.Reset()
 		return
 	}
 	l.AddMemos()
@@ -134,7 +120,7 @@ func (a *LogsAhead) serve(m *Messages) bool {
 	defer a.mu.Unlock()
 	for i, l := range a.held {
 		if l.Serve(&m.plan, &m.Reply) {
-			l.release()
+			l.Reset()
 			a.held, a.served = slices.Delete(a.held, i, i+1), a.served+1
 			return true
 		}
@@ -158,7 +144,7 @@ func (a *LogsAhead) Drop() (wasted bool) {
 
 func (a *LogsAhead) release() {
 	for _, l := range a.held {
-		l.release()
+		l.Reset()
 	}
 	a.expiry.Stop()
 	a.expiry, a.held = nil, nil

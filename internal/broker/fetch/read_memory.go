@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"golang.org/x/sync/semaphore"
+
+	"galgo/internal/partition"
 )
 
 // defaultReadMemory is for a Config that names no limit.
@@ -16,14 +18,24 @@ type readMemory struct {
 	size int64
 }
 
+// read runs the plan of m.
+func (r *readMemory) read(m *Messages) (suspect *partition.Position, _ error) {
+	m.share.readMemory, m.Gate = r, &m.share
+	defer func() {
+		m.share.release()
+		m.Gate = nil
+	}()
+	return m.plan.ReadOrSuspect(&m.Reply)
+}
+
 // readShare is the share of one read. It implements segment.WindowGate.
 type readShare struct {
 	*readMemory
 	held int64
 }
 
-// Admit first gives back the last share, because two reads that hold one could wait for each other. The wait is only for
-// reads of the local disk, so nothing cancels it.
+// Admit first gives back the last share, because two reads that hold one could wait for each other. Holders never wait for
+// a client or another node, so nothing cancels the wait.
 func (h *readShare) Admit(bytes int) {
 	h.release()
 	h.held = min(int64(bytes), h.size)

@@ -137,6 +137,24 @@ func (r *Reply) Memory() (bytes int) {
 	return bytes
 }
 
+// Shrink copies the chunks if they keep far more memory than their size, as a few messages of a large batch do.
+func (r *Reply) Shrink() {
+	const slack = 8 << 10 // A copy would not be worth its time.
+	if r.Memory() <= 2*r.Bytes+slack {
+		return
+	}
+	joined, memory := buffer.Join(r.Chunks...)
+	r.holds.Release()
+	r.taken.Release()
+	clear(r.buffers)
+	r.buffers, r.used, r.decompressed = append(r.buffers[:0], joined), 1, nil
+	r.taken.Add(memory)
+	memory.Release()
+	for i, chunk := range r.Chunks {
+		r.Chunks[i], joined = joined[:len(chunk):len(chunk)], joined[len(chunk):]
+	}
+}
+
 // buffer returns n bytes that stay untouched until the reply is reused.
 func (r *Reply) buffer(n int) []byte {
 	for i := r.used; i < len(r.buffers); i++ {

@@ -71,7 +71,7 @@ func (a *ReadAhead) Serve(p *Plan, r *Reply) bool {
 	return true
 }
 
-// Reply returns the reply that Read fills, so that the caller can lend it buffers and prepare the messages.
+// Reply returns the reply that Read fills, so that the caller can prepare the messages.
 func (a *ReadAhead) Reply() *Reply { return &a.reply }
 
 // AddMemos gives a memo to each chunk that Read has read.
@@ -82,7 +82,7 @@ func (a *ReadAhead) AddMemos() {
 	}
 }
 
-// Reset discards the plan and the messages, and keeps the buffers for reuse.
+// Reset discards the plan and the messages.
 func (a *ReadAhead) Reset() {
 	a.plan.Reset()
 	a.reply.Reset()

@@ -51,3 +51,15 @@ func TestBatchThatDoesNotFitIsNotRead(t *testing.T) {
 		t.Errorf("%d bytes are read for %d messages in %d bytes", read, reply.Count, reply.Bytes)
 	}
 }
+
+func TestOneMessageDoesNotKeepItsBatch(t *testing.T) {
+	var reply Reply
+	window := reply.window(1 << 20)
+	reply.append(append(window[:0], "head"...))
+	reply.append(append(window[5000:5000], "message"...))
+	reply.Shrink()
+	clear(window)
+	if got := string(bytes.Join(reply.Chunks, []byte(" "))); got != "head message" || reply.Memory() > 100 {
+		t.Errorf("the chunks %q keep %d bytes", got, reply.Memory())
+	}
+}
