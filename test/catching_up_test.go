@@ -41,9 +41,13 @@ func TestNodeThatIsCatchingUpIsShown(t *testing.T) {
 	until(t, "its metrics show it", shows(c.admin[0], "/metrics", `galgo_peer_catching_up{peer="n2"} 1`))
 	iggyStream := c.http[2] + "/streams/" + loadStream.String()
 	for _, url := range []string{c.http[2] + "/streams", iggyStream, iggyStream + "/topics", iggyStream + "/topics/" + loadTopic.String()} {
-		if status := c.httpStatus(url); status != http.StatusOK {
-			t.Errorf("%s: status %d", url, status)
-		}
+		until(t, url+" is served", func() bool { // It asks for a retry until it has the metadata, and the statistics of another node.
+			status := c.httpStatus(url)
+			if status != http.StatusOK && status != http.StatusServiceUnavailable {
+				t.Fatalf("%s: status %d", url, status)
+			}
+			return status == http.StatusOK
+		})
 	}
 	kafka, err := kgo.NewClient(kgo.SeedBrokers(c.kafka[0]))
 	if err != nil {
