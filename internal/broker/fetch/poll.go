@@ -131,6 +131,7 @@ func (f *Fetcher) poll(ctx context.Context, p *metadata.Partition, r Request, aw
 		m.Shrink() // The charge is only for the bytes, and a client may leave many responses unread.
 		m.setCharge(int64(m.Bytes) * copies)
 		f.ahead.follow(f.service, &r.PollRequest, m)
+		m.plan.ReleaseTail()
 	}
 	return m, galgo.CodeOK
 }
