@@ -14,12 +14,12 @@ import (
 	"time"
 )
 
-// wheelPlatforms has the platform tags of each target. A static binary runs with any C library, and Go needs macOS 12.
+// wheelPlatforms has the platform tags of each target. A static binary runs with any C library, and Go needs macOS 13.
 var wheelPlatforms = map[string][]string{
 	"linux/amd64":  {"manylinux2014_x86_64", "manylinux_2_17_x86_64", "musllinux_1_1_x86_64"},
 	"linux/arm64":  {"manylinux2014_aarch64", "manylinux_2_17_aarch64", "musllinux_1_1_aarch64"},
-	"darwin/amd64": {"macosx_12_0_x86_64"},
-	"darwin/arm64": {"macosx_12_0_arm64"},
+	"darwin/amd64": {"macosx_13_0_x86_64"},
+	"darwin/arm64": {"macosx_13_0_arm64"},
 }
 
 const wheelMetadata = `Metadata-Version: 2.4
