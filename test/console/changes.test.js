@@ -66,6 +66,9 @@ test('one switch keeps unread messages, and turning it off says what goes', asyn
   await tab.field('Keep at most').fill('10 GiB');
   await tab.field('Keep unread messages').check();
   await tab.click('Save');
+  await tab.sees('This deletes up to 100 of 100 stored messages once they are read', tab.dialog);
+  await tab.confirm('unread');
+  await tab.click('Save and delete');
   await tab.sees('retention: 1 s or 10 GiB, keeps unread');
   await tab.click('Change…');
   assert.ok(await tab.field('Keep unread messages').isChecked());
