@@ -21,13 +21,14 @@ import (
 type prometheus struct {
 	t       *testing.T
 	address string
+	ignored string // a pattern for the names of alerts
 }
 
 func startPrometheus(t *testing.T, targets []string) *prometheus {
 	if _, err := exec.LookPath("prometheus"); err != nil && os.Getenv("TEST_PROMTOOL") != "required" {
 		t.Skip(err)
 	}
-	dir, p := t.TempDir(), &prometheus{t, freeAddress(t)}
+	dir, p := t.TempDir(), &prometheus{t, freeAddress(t), ofThisDisk}
 	rules, err := filepath.Abs("../dist/monitoring/alerts.yaml")
 	check(t, err)
 	config := fmt.Sprintf("global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [%q]\n"+
@@ -60,14 +61,16 @@ func (p *prometheus) query(expression, label string) (values []string) {
 	return slices.Compact(values)
 }
 
-// ofGalgo leaves out the alerts about the disk of this machine, which may well be true.
-const ofGalgo = `ALERTS{alertname!~"GalgoDiskFillsUp|GalgoSlowSyncs"}`
+// ofThisDisk are the alerts about the disk of this machine, which may well be true.
+const ofThisDisk = "GalgoDiskFillsUp|GalgoSlowSyncs"
+
+func (p *prometheus) alerts() string { return fmt.Sprintf("ALERTS{alertname!~%q}", p.ignored) }
 
 // await waits until at least these alerts are active. Pending ones count; dist/monitoring/alerts_test.yaml tests when they fire.
 func (p *prometheus) await(alerts ...string) {
 	p.t.Helper()
 	until(p.t, fmt.Sprint("there are the alerts ", alerts), func() bool {
-		active := p.query(ofGalgo, "alertname")
+		active := p.query(p.alerts(), "alertname")
 		return !slices.ContainsFunc(alerts, func(alert string) bool { return !slices.Contains(active, alert) })
 	})
 }
@@ -78,13 +81,13 @@ func (p *prometheus) awaitCalm(nodes int) {
 	p.t.Helper()
 	var last []string
 	until(p.t, "no alert is active", func() bool {
-		active := p.query(`last_over_time(`+ofGalgo+`[3s])`, "alertname")
+		active := p.query(`last_over_time(`+p.alerts()+`[3s])`, "alertname")
 		if !slices.Equal(active, last) {
 			p.t.Log("active:", active)
 		}
 		last = active
 		scraped := p.query(`up == 1 and up offset 5s == 1`, "instance")
-		return len(scraped) == nodes && len(p.query(`absent(last_over_time(`+ofGalgo+`[3s]))`, "")) == 1
+		return len(scraped) == nodes && len(p.query(`absent(last_over_time(`+p.alerts()+`[3s]))`, "")) == 1
 	})
 }
 
@@ -130,5 +133,9 @@ func TestAlertsOfARealCluster(t *testing.T) {
 	p.await("GalgoNoPrimary")
 	f[1].launch()
 	f[2].launch()
+	f.eventually(1, "produce s.jobs resumed", "")
+	f.eventually(2, "consume s.jobs --to end", "resumed")
+	// These rules look back for 5 and 15 minutes, and so still see the outage.
+	p.ignored += "|GalgoRequestsFail|GalgoFrequentElections"
 	p.awaitCalm(3)
 }
