@@ -80,6 +80,7 @@ func TestFindOccupied(t *testing.T) {
 		"tcp.address":       func(c *config.Config) { c.TCP.Address = tcp.Addr().String() },
 		"websocket.address": func(c *config.Config) { c.WebSocket.Address = tcp.Addr().String() },
 		"kafka.address":     func(c *config.Config) { c.Kafka.Address = tcp.Addr().String() },
+		"http.address":      func(c *config.Config) { c.HTTP.Address = tcp.Addr().String() },
 		"admin.address":     func(c *config.Config) { c.Admin.Address = tcp.Addr().String() },
 		"quic.address":      func(c *config.Config) { c.QUIC.Address = udp.LocalAddr().String() },
 	} {
@@ -88,10 +89,6 @@ func TestFindOccupied(t *testing.T) {
 		if err := findOccupied(taken); !errors.Is(err, syscall.EADDRINUSE) || !strings.Contains(err.Error(), setting) {
 			t.Errorf("%s is taken: %v", setting, err)
 		}
-	}
-	c.HTTP.Address = tcp.Addr().String()
-	if err := findOccupied(c); err != nil {
-		t.Errorf("the start waits for the address of HTTP: %v", err)
 	}
 	d, err := disk.OpenOS(c.System.Path)
 	if err != nil {

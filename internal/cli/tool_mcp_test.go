@@ -110,7 +110,7 @@ func TestMCPKeepsCredentialsFromOthers(t *testing.T) {
 
 	n := apitest.Start(t, func(c *config.Config) { c.TCP.TLS.Enabled = true })
 	assist(t, "--tls-insecure -a "+n.Node.Addr().String())("list_streams", "{}", "http.tls.enabled")
-	second := startWith(t, func(o *node.Options) { o.Config.HTTP.Address = n.Node.Bound().HTTP })
+	second := startWith(t, func(o *node.Options) { o.Config.HTTP.Enabled = false })
 	assist(t, "-a "+second)("list_streams", "{}", "serves no HTTP")
 }
 

@@ -53,10 +53,9 @@ func (c Config) Listen() Bound {
 
 // Listener is an address that a server binds.
 type Listener struct {
-	Setting  string // where it is configured
-	Network  string // tcp or udp
-	Address  string
-	Optional bool // the server starts without it if the address is in use
+	Setting string // where it is configured
+	Network string // tcp or udp
+	Address string
 }
 
 const adminSetting = "admin.address"
@@ -70,8 +69,7 @@ func LoadAdminAddress(in LoadInput) string {
 	return address
 }
 
-// Listeners returns all addresses that a server binds for clients, peers and operators. It omits
-// the first Kafka listener, which yields its port to any of these; see [Config.KafkaOptional].
+// Listeners returns all addresses that a server binds for clients, peers and operators.
 func (c Config) Listeners() []Listener {
 	at, peers := c.Listen(), ""
 	if self, ok := c.Cluster.Self(); ok && c.Cluster.HasLinks() {
@@ -79,9 +77,10 @@ func (c Config) Listeners() []Listener {
 	}
 	return slices.DeleteFunc([]Listener{
 		{Setting: "tcp.address", Network: "tcp", Address: at.TCP},
-		{Setting: "http.address", Network: "tcp", Address: at.HTTP, Optional: true},
+		{Setting: "http.address", Network: "tcp", Address: at.HTTP},
 		{Setting: "websocket.address", Network: "tcp", Address: at.WebSocket},
 		{Setting: "quic.address", Network: "udp", Address: at.QUIC},
+		{Setting: "kafka.address", Network: "tcp", Address: at.Kafka},
 		{Setting: "cluster.nodes: ip and ports.tcp_replica", Network: "tcp", Address: peers},
 		{Setting: externalSetting, Network: "tcp", Address: at.KafkaExternal},
 		{Setting: schemasSetting, Network: "tcp", Address: at.Schemas},

@@ -86,6 +86,7 @@ func (c Cluster) ExplainName(err error) error {
 
 // registryBesideHTTP takes the interface of HTTP, whose TLS and logins the registry has too. It leaves the port to any
 // listener that the settings put there, also to that of another node on this machine, which may start later.
+// Of the initial members on one machine only the first has it, and it serves the schemas of all.
 func (c *Config) registryBesideHTTP() string {
 	at := c.Listen()
 	if at.HTTP == "" {
@@ -94,7 +95,7 @@ func (c *Config) registryBesideHTTP() string {
 	if portOf(at.HTTP) == 0 {
 		return at.HTTP
 	}
-	taken := []int{portOf(at.Kafka)}
+	var taken []int
 	for _, l := range c.Listeners() {
 		if l.Network == "tcp" {
 			taken = append(taken, portOf(l.Address))
@@ -104,6 +105,9 @@ func (c *Config) registryBesideHTTP() string {
 	for _, n := range c.Cluster.Nodes {
 		if clustered && n.IP == self.IP {
 			taken = append(taken, n.Ports.TCP, n.Ports.HTTP, n.Ports.WebSocket, n.Ports.Kafka, n.Ports.TCPReplica)
+			if n.ReplicaID < self.ReplicaID && n.Ports.HTTP != 0 {
+				return ""
+			}
 		}
 	}
 	if slices.Contains(taken, registryPort) {

@@ -53,7 +53,7 @@ var httpKeys = []key{
 	{name: "http.enabled", def: "true", at: func(c *Config) any { return &c.HTTP.Enabled },
 		help: "accept clients over HTTP: the APIs, the metrics and the console"},
 	{name: "http.address", def: "127.0.0.1:3000", check: checkAddress, at: func(c *Config) any { return &c.HTTP.Address },
-		help: "host and port to bind for HTTP; port 0 picks a free port. If the address is in use, the server runs without HTTP"},
+		help: "host and port to bind for HTTP; port 0 picks a free port"},
 	{name: "http.max_request_size", def: "2 MB", min: "16 KiB", max: "64 MiB", at: func(c *Config) any { return &c.HTTP.MaxRequestSize },
 		help: "maximum size of a request body"},
 	{name: "http.max_header_size", def: "64 KiB", min: "8 KiB", max: "1 MiB", at: func(c *Config) any { return &c.HTTP.MaxHeaderSize },

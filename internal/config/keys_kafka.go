@@ -29,7 +29,7 @@ var kafkaKeys = []key{
 	{name: "kafka.enabled", def: "true", at: func(c *Config) any { return &c.Kafka.Enabled },
 		help: "accept Apache Kafka clients; a cluster node also needs ports.kafka in cluster.nodes"},
 	{name: "kafka.address", def: "127.0.0.1:9092", check: checkAddress, at: func(c *Config) any { return &c.Kafka.Address },
-		help: "host and port to bind for Kafka clients; port 0 picks a free port. If port 9092 is in use, a single node runs without this listener"},
+		help: "host and port to bind for Kafka clients; port 0 picks a free port"},
 	{name: "kafka.advertised_address", def: "", check: optional(checkAdvertised), at: func(c *Config) any { return &c.Kafka.AdvertisedAddress },
 		help: "host or host:port that a single node advertises to Kafka clients; empty: the local address of the client's connection"},
 	{name: externalSetting, def: "[]", at: func(c *Config) any { return &c.Kafka.ExternalAddresses },
@@ -59,13 +59,6 @@ var kafkaKeys = []key{
 	clientAuthKey("kafka.tls", kafkaClients),
 	clientCAKey("kafka.tls", kafkaClients),
 	clientUsernameKey("kafka.tls", kafkaClients),
-}
-
-// KafkaOptional reports whether the server starts without the Kafka listener if its address is in
-// use. That holds for a single node on the default port, so that a server starts next to a
-// Kafka broker. An operator who has chosen a port gets an error instead.
-func (c *Config) KafkaOptional() bool {
-	return !c.Cluster.Enabled && len(c.Kafka.ExternalAddresses) == 0 && portOf(c.Kafka.Address) == portOf(Default().Kafka.Address)
 }
 
 // KafkaEndpoint returns the address to advertise to a Kafka client for one of

@@ -155,8 +155,8 @@ func (v *validation) listeners(c *Config) {
 			continue // its port is in cluster.nodes, and is checked there
 		}
 		for _, other := range all[:i] {
-			if c.Cluster.Enabled && other.Optional {
-				continue // the node starts without that listener, and logs it
+			if l.Setting == externalSetting && other.Setting == "kafka.address" {
+				continue // these are compared for every node, with the external addresses
 			}
 			if l.Network == other.Network && samePort(l.Address, other.Address) {
 				v.add(l.Setting, l.Address, "want another port than "+other.Setting+" has, "+other.Address)

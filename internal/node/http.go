@@ -4,11 +4,8 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
-	"sync/atomic"
-	"time"
 
 	"galgo/internal/broker/groups"
-	"galgo/internal/config"
 	"galgo/internal/message/payload"
 	"galgo/internal/protocol/httpapi"
 	"galgo/internal/protocol/httpapi/console"
@@ -17,16 +14,11 @@ import (
 	v1 "galgo/internal/protocol/httpapi/v1"
 )
 
-// httpRetry is the delay between attempts to bind http.address while it is in use.
-const httpRetry = time.Second
-
 // httpListener has the node's listeners for HTTP, at http.address and at schemas.address.
 type httpListener struct {
 	server   *httpapi.Server
 	secure   *tls.Config
-	listener net.Listener // nil if http.address is off, or was taken at the start
-	awaited  bool         // it was taken, and is tried again
-	open     atomic.Bool  // it is bound
+	listener net.Listener // nil if http.address is off
 	registry net.Listener // nil if the schema registry has no listener
 }
 
@@ -49,38 +41,21 @@ func (n *Node) listenHTTP(files *listenerFiles) (err error) {
 	if err := n.addRoutes(h.server, files.schemas); err != nil {
 		return err
 	}
-	n.bound.HTTP = h.listenAt(at.HTTP, n.listenStream)
+	h.listener, err = n.listenStream(at.HTTP)
+	if err != nil {
+		return errCannotBind("http.address", err)
+	}
+	n.bound.HTTP = h.listener.Addr().String()
 	return nil
 }
 
-// listenAt tolerates an address in use, because many programs use port 3000, and the other protocols work without HTTP.
-func (h *httpListener) listenAt(address string, listen func(string) (net.Listener, error)) (bound string) {
-	switch l, err := listen(address); {
-	case err == nil:
-		h.listener, bound = l, l.Addr().String()
-		h.open.Store(true)
-	case address == config.Default().HTTP.Address: // A retry would take the port from the other program when that restarts.
-		h.server.Log.Warn("the server runs without HTTP: set http.address to a free address, or http.enabled=false", "err", err)
-	default:
-		h.awaited = true
-		h.server.Log.Warn("the server runs without HTTP until http.address is free", "err", err)
-	}
-	return bound
-}
-
-// listenRegistry does so only for the default. An operator who has chosen the address sends serializers there, and the
-// other program is likely a registry too, whose ids mean other schemas.
 func (h *httpListener) listenRegistry(address string, listen func(string) (net.Listener, error)) (bound string, _ error) {
 	s := &h.server.Config.Schemas
 	if address == "" {
 		return "", nil
 	}
 	l, err := listen(address)
-	switch {
-	case err != nil && address != s.Address:
-		h.server.Log.Warn("the server runs without the schema registry's port, so serializers there reach another program: set schemas.address to a free address, or to off", "err", err)
-		return "", nil
-	case err != nil:
+	if err != nil {
 		return "", errCannotBind("schemas.address", err)
 	}
 	if s.AnonymousUser != "" && !isLoopback(address) {
@@ -119,24 +94,8 @@ func (n *Node) addRoutes(s *httpapi.Server, schemas *payload.Schemas) error {
 
 // serveHTTP serves until ctx ends or the listener fails.
 func (n *Node) serveHTTP(ctx context.Context) error {
-	if n.http == nil || n.http.listener == nil && !n.http.awaited {
+	if n.http == nil || n.http.listener == nil {
 		return nil
 	}
-	l := n.http.listener
-	for l == nil {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(httpRetry):
-		}
-		if free, err := n.listenStream(n.cfg.Listen().HTTP); err == nil {
-			l = free
-			n.http.open.Store(true)
-			bound := n.bound
-			bound.HTTP = l.Addr().String()
-			n.writeCurrent(bound)
-			n.log.Info("http.address became free; serving HTTP", "http", n.cfg.HTTP.URL(bound.HTTP))
-		}
-	}
-	return n.http.server.Serve(ctx, l, n.http.secure)
+	return n.http.server.Serve(ctx, n.http.listener, n.http.secure)
 }

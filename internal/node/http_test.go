@@ -1,22 +1,20 @@
 package node
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	"galgo/internal/config"
-	"galgo/internal/protocol/httpapi"
-	"galgo/internal/sys/freeport"
 )
 
 // serveUntilTheEnd runs a node until the test ends. It returns the HTTP settings of the current configuration, as programs
@@ -46,39 +44,9 @@ func serveUntilTheEnd(t *testing.T, c config.Config, log slog.Handler) (current 
 	}
 }
 
-func TestATakenAddressForHTTPDoesNotStopTheStart(t *testing.T) {
-	t.Parallel()
-	ports, err := freeport.Take(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := runConfig()
-	c.HTTP.Address = freeport.Loopback(ports[0])
-	other, err := net.Listen("tcp", c.HTTP.Address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	served, isServed := context.WithCancel(t.Context())
-	defer isServed()
-	current := serveUntilTheEnd(t, c, onMessage{slog.DiscardHandler, func(msg string) {
-		if msg == "http.address became free; serving HTTP" {
-			isServed()
-		}
-	}})
-	if current().Enabled {
-		t.Error("the current configuration sends programs to the port of another process")
-	}
-	other.Close()
-	<-served.Done()
-	answer, err := http.Get("http://" + current().Address + "/ping")
-	if err != nil || answer.StatusCode != http.StatusOK || !current().Enabled {
-		t.Fatalf("%v, %v, %+v", answer, err, current())
-	}
-	answer.Body.Close()
-}
-
-func TestHTTPSOnAFreePort(t *testing.T) {
-	donor := httptest.NewTLSServer(nil) // of a certificate for 127.0.0.1
+// certificateFile returns a file with a key and a certificate for 127.0.0.1 and example.com.
+func certificateFile(t *testing.T) (string, *x509.Certificate) {
+	donor := httptest.NewTLSServer(nil)
 	donor.Close()
 	key, err := x509.MarshalPKCS8PrivateKey(donor.TLS.Certificates[0].PrivateKey)
 	file := filepath.Join(t.TempDir(), "both.pem")
@@ -86,11 +54,33 @@ func TestHTTPSOnAFreePort(t *testing.T) {
 	if err := errors.Join(err, os.WriteFile(file, both, 0o600)); err != nil {
 		t.Fatal(err)
 	}
+	return file, donor.Certificate()
+}
+
+func TestACertificateWithoutTheAdvertisedNameIsLogged(t *testing.T) {
+	file, _ := certificateFile(t)
+	for host, want := range map[string]int32{"": 0, "example.com": 0, "broker.test": 1} {
+		c := runConfig()
+		c.TCP.AdvertisedAddress, c.TCP.TLS.Enabled, c.TCP.TLS.CertFile, c.TCP.TLS.KeyFile = host, true, file, file
+		var got atomic.Int32
+		serveUntilTheEnd(t, c, onMessage{slog.DiscardHandler, func(msg string) {
+			if strings.HasPrefix(msg, "the certificate does not name") {
+				got.Add(1)
+			}
+		}})
+		if got.Load() != want {
+			t.Errorf("advertising %q logs %d warnings, want %d", host, got.Load(), want)
+		}
+	}
+}
+
+func TestHTTPSOnAFreePort(t *testing.T) {
+	file, certificate := certificateFile(t)
 	c := runConfig()
 	c.HTTP.TLS.Enabled, c.HTTP.TLS.CertFile, c.HTTP.TLS.KeyFile = true, file, file
 	current := serveUntilTheEnd(t, c, slog.DiscardHandler)
 	roots := x509.NewCertPool()
-	roots.AddCert(donor.Certificate())
+	roots.AddCert(certificate)
 	client := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: true}}
 	defer client.CloseIdleConnections()
 	answer, err := client.Get("https://" + current().Address + "/ping")
@@ -98,19 +88,4 @@ func TestHTTPSOnAFreePort(t *testing.T) {
 		t.Fatalf("%v, %v", answer, err)
 	}
 	answer.Body.Close()
-}
-
-func TestOnlyTheDefaultPortOfTheRegistryMayBeTaken(t *testing.T) {
-	taken := func(string) (net.Listener, error) { return nil, errors.New("in use") }
-	for _, isSet := range []bool{false, true} {
-		c, warned := config.Default(), false
-		if isSet {
-			c.Schemas.Address = c.Resolve(config.ClusterDefaults{}).Registry
-		}
-		h := httpListener{server: &httpapi.Server{Config: &c, Log: slog.New(onMessage{slog.DiscardHandler, func(string) { warned = true }})}}
-		bound, err := h.listenRegistry(c.Resolve(config.ClusterDefaults{}).Registry, taken)
-		if bound != "" || (err != nil) != isSet || warned == isSet {
-			t.Errorf("set: %t; got %q, %v, and a warning: %t", isSet, bound, err, warned)
-		}
-	}
 }

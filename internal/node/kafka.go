@@ -11,19 +11,14 @@ import (
 	"galgo/internal/protocol/transport"
 )
 
-// listenKafka opens the Kafka listeners. They are opened last, because another listener may be
-// configured with Kafka's default port.
+// listenKafka opens the Kafka listeners.
 func (n *Node) listenKafka(secure *tls.Config) error {
 	address := n.cfg.Listen().Kafka
 	if address == "" {
 		return nil
 	}
 	l, err := n.listenStream(address)
-	switch {
-	case err != nil && n.cfg.KafkaOptional():
-		n.log.Warn("the server runs without Kafka's protocol: set kafka.address to a free address, or kafka.enabled=false", "err", err)
-		return nil
-	case err != nil:
+	if err != nil {
 		return errCannotBind("kafka.address", err)
 	}
 	listen := transport.ListenTCP

@@ -7,6 +7,7 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -19,11 +20,7 @@ import (
 
 // CheckAddresses returns an error if the server could not bind an address that it needs. It lets no client connect.
 func CheckAddresses(c *config.Config) error {
-	firstKafka := config.Listener{Setting: "kafka.address", Network: "tcp", Address: c.Listen().Kafka, Optional: c.KafkaOptional()}
-	for _, l := range append(c.Listeners(), firstKafka) {
-		if l.Optional || l.Address == "" {
-			continue
-		}
+	for _, l := range c.Listeners() {
 		err := bind.Once(l.Network, l.Address)
 		if err != nil {
 			return errCannotBind(l.Setting, err)
@@ -32,12 +29,16 @@ func CheckAddresses(c *config.Config) error {
 	return nil
 }
 
+// errCannotBind refuses the start, because the clients of this server would otherwise reach the other program.
 func errCannotBind(setting string, err error) error {
-	other := "server"
-	if setting == "schemas.address" {
-		other = "schema registry"
+	other, remedy := "server", ""
+	switch section, _ := strings.CutSuffix(setting, ".address"); section {
+	case "schemas":
+		other, remedy = "schema registry", " Stop it, or set "+setting+" to a free address, or to off"
+	case "http", "kafka", "quic", "websocket":
+		remedy = " Stop it, or set " + setting + " to a free address, or " + section + ".enabled=false"
 	}
-	return fmt.Errorf("%s: %w; is another %s running?", setting, err, other)
+	return fmt.Errorf("%s: %w; is another %s running?%s", setting, err, other, remedy)
 }
 
 // listen opens all listeners for clients, or none.

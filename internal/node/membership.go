@@ -13,9 +13,9 @@ import (
 
 // membership describes the cluster to a client with this address. It may be called before the listeners are open.
 func (n *Node) membership(client netip.Addr) (members backend.Membership) {
-	bound, servesHTTP := config.Bound{}, false
+	var bound config.Bound
 	if n.announced.Load() {
-		bound, servesHTTP = n.bound, n.http != nil && n.http.open.Load()
+		bound = n.bound
 	}
 	view, names := n.engine.View(), n.resolved()
 	members.Name, members.Unnamed, members.ID = names.ClusterName, n.cfg.Cluster.Name == "", view.ClusterID()
@@ -47,7 +47,7 @@ func (n *Node) membership(client netip.Addr) (members backend.Membership) {
 			CatchingUp: n.cluster != nil && n.cluster.catchingUp(membership.NodeID(m.ReplicaID)),
 		})
 	}
-	if !servesHTTP {
+	if bound.HTTP == "" {
 		members.Nodes[members.Self].HTTP = 0 // Clients would send their credentials to the program that has the port.
 	}
 	return members
