@@ -140,8 +140,7 @@ func (g *shareGroup) seekQueue(r *request, item kmsg.AlterShareGroupOffsetsReque
 		existed := r.conn.View().Queues().Has(t.Stream, t.ID, g.name)
 		q, refusal := ensureQueue(r, g.name, t)
 		d, result.TopicID = refusal, topicID(t)
-		choosesStart := !d.failed() && q.Creator == r.session.Actor && (!existed || g.hasDeliveredNothing(t))
-		if !d.failed() && !choosesStart {
+		if !d.failed() && (existed || q.Creator != r.session.Actor) { // Whoever creates a queue chooses its start, as with galgo queue create.
 			d = g.checkReset(r, t, q, item.Partitions)
 		}
 		if !d.failed() {
@@ -197,18 +196,6 @@ func (g *shareGroup) checkReset(r *request, t *metadata.Topic, q *queues.Queue, 
 		return newAPIError(kerr.GroupAuthorizationFailed, "the reset would skip or repeat jobs, and %s", detailOf(err))
 	}
 	return apiError{}
-}
-
-// hasDeliveredNothing reports whether the group's queue of a topic is known to be new. Kafka's tools may set its start one
-// partition at a time.
-func (g *shareGroup) hasDeliveredNothing(t *metadata.Topic) bool {
-	for p := range g.view.Partitions(t) {
-		status := g.seen[p.Group]
-		if status.Epoch == 0 || status.Accepted+status.Failed+status.Died > 0 {
-			return false
-		}
-	}
-	return true
 }
 
 // warnOfSkip precedes a seek. Kafka's requests cannot be forced, so unfinished messages only cause a warning.
