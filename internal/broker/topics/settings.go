@@ -77,6 +77,9 @@ func (r Rules) Resolve(stored *metadata.Topic) Settings {
 	return s
 }
 
+// HasClusterDefaults reports whether there are defaults of all brokers, whether the topic follows them or not.
+func (s Settings) HasClusterDefaults() bool { return s.rules.Defaults().Cluster != "" }
+
 // ResolveNew is Resolve for a topic that would be created now.
 func (r Rules) ResolveNew(o schema.TopicOptions, partitions uint32) Settings {
 	return r.Resolve(&metadata.Topic{Options: o, Partitions: partitions})

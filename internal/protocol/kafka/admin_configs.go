@@ -122,7 +122,9 @@ func describeSettings(settings topics.Settings) []describedConfig {
 	all, defaults := make([]describedConfig, 0, len(schema.TopicConfigSpecs)), settings.Defaults
 	for _, v := range settings.Values {
 		// Kafka would reject a copy of the configs with a foreign name. Tools copy none that comes from the settings of a broker.
-		if v.Config == "" || v.Foreign && v.Origin == topics.OriginDefault {
+		// Nor does kafka-topics take such a name again, so none is listed that has no effect yet.
+		isIdle := v.Config == schema.ConfigFollowDefaults && v.Origin == topics.OriginKept && !settings.HasClusterDefaults()
+		if v.Config == "" || v.Foreign && v.Origin == topics.OriginDefault || isIdle {
 			continue
 		}
 		var values synonyms

@@ -1,9 +1,12 @@
 package integration
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"galgo/internal/config"
 	"galgo/internal/protocol/kafka/kafkatest"
@@ -39,4 +42,27 @@ func TestGroupThatHoldsRetentionIsNamed(t *testing.T) {
 	n.Do(topic, "").Want(200, `{"name":"index.interval.bytes","value":"8192","has_effect":false}`, `{"name":"retention.ms","value":"1","has_effect":true}`)
 	n.Do("GET /v1/overview", "").Want(200, `"code":"retention_held","reason":"group \"crew\" keeps `)
 	n.Do("GET /metrics", "").Want(200, `galgo_consumer_held_bytes{consumer="crew",kind="group",stream="shop",topic="orders"}`)
+}
+
+// kafka-topics --create refuses the names that Kafka lacks.
+func TestATopicSaysThatItFollowsNoDefaultsOnlyWhereThereAreSome(t *testing.T) {
+	t.Parallel()
+	n := kafkatest.Start(t)
+	n.Do("POST /v1/streams", `{"name":"kafka"}`).Want(201)
+	n.Do("POST /v1/streams/kafka/topics", `{"name":"plain","partition_count":1}`).Want(201)
+	admin := kadm.NewClient(n.Kafka())
+	isListed := func() bool {
+		described, err := admin.DescribeTopicConfigs(t.Context(), "plain")
+		if err != nil || described[0].Err != nil {
+			t.Fatal(described, err)
+		}
+		return slices.ContainsFunc(described[0].Configs, func(c kadm.Config) bool { return c.Key == "follow.defaults" })
+	}
+	if isListed() {
+		t.Error("it is listed in a cluster without defaults")
+	}
+	_, err := admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "log.retention.ms", Value: new("86400000")}})
+	if err != nil || !isListed() {
+		t.Errorf("it is not listed, although a default passes the topic by: %v", err)
+	}
 }
