@@ -23,6 +23,7 @@ import (
 //	 32     8  start                a copy that has never had a batch moves forward to this offset
 //	 40     8  end                  the highest known of the source
 //	 48     8  thinned at           of the source, when the copy began or a loss was accepted; see Losses
+//	 56     8  thinned              from level 7, only if it is not 0; see ImportRequest.Thinned
 type Source struct {
 	Version                     uint64
 	Epoch                       int64
@@ -32,7 +33,7 @@ type Source struct {
 
 const sourceSize = 56
 
-// Append encodes the operation as the body of a log entry, and appends it to b.
+// Append appends the fields that a partition stores.
 func (s Source) Append(b []byte) []byte {
 	for _, n := range [...]uint64{s.Version, uint64(s.Epoch), s.Current, s.TombstoneRetention, s.Start, s.End, s.ThinnedAt} {
 		b = binary.LittleEndian.AppendUint64(b, n)
@@ -40,13 +41,26 @@ func (s Source) Append(b []byte) []byte {
 	return b
 }
 
-// DecodeSource reads the body of OpSource.
+// DecodeSource reads what Append has written.
 func DecodeSource(b []byte) (Source, error) {
 	le := binary.LittleEndian
 	if len(b) != sourceSize || le.Uint64(b[32:]) > importedMax {
 		return Source{}, fmt.Errorf("partition: the source of a copy has %d bytes, want %d, with a start of at most %d", len(b), sourceSize, uint64(importedMax))
 	}
 	return Source{le.Uint64(b), int64(le.Uint64(b[8:])), le.Uint64(b[16:]), le.Uint64(b[24:]), le.Uint64(b[32:]), le.Uint64(b[40:]), le.Uint64(b[48:])}, nil
+}
+
+// decodeSourceOp reads the body of OpSource.
+func decodeSourceOp(b []byte) (op Import, _ error) {
+	if len(b) == sourceSize+8 {
+		b, op.thinned = b[:sourceSize], binary.LittleEndian.Uint64(b[sourceSize:])
+		if op.thinned == 0 || op.thinned > importedMax {
+			return op, fmt.Errorf("partition: the source of a copy is thinned below %d, want 1 to %d", op.thinned, uint64(importedMax))
+		}
+	}
+	source, err := DecodeSource(b)
+	op.source = &source
+	return op, err
 }
 
 // Copy is what the next request of a mirror has to continue.
@@ -100,12 +114,17 @@ func applyCopy(m *Machine, e *Entry, op *Import) {
 		if op.source.Version > m.frontier.source.Version { // as in Frontier.applied
 			m.frontier.source = *op.source
 		}
+		l := &m.history.losses
+		if op.thinned > l.Thinned {
+			l.Thinned, l.ThinnedAt = op.thinned, max(l.ThinnedAt+1, e.Timestamp)
+		}
 		if store.Time() == 0 && op.source.Start > store.Next() {
 			store.SkipTo(op.source.Start)
 			m.arrived++ // This wakes the readers that wait at the former end.
 		}
 	case op.end != nil:
 		store.FinishCopy(op.end.Time)
+		m.history.losses.endThinningAt(store.Next())
 		m.imports, m.history.History = imported, op.end.history()
 		m.Transactions.aborted = m.Transactions.aborted.Union(op.end.Aborted)
 	default:

@@ -267,3 +267,17 @@ func FuzzDecodeCopy(f *testing.F) {
 		same(DecodeCheckpoint(b))
 	})
 }
+
+func TestACopyHidesWhatItsSourceHadThinnedAndNoLaterMessage(t *testing.T) {
+	r := newCopy(t, 0)
+	r.mustImport(ImportRequest{Source: &Source{Version: 2}, SourceVersion: 1, Thinned: 10})
+	remains := r.copies(1, 0, 0, 1)
+	first := PollRequest{Strategy: galgo.FromFirst(), Count: 100}
+	r.wantPolled(first, remains)
+	first.SkipRemains = true
+	r.wantPolled(first, nil)
+	r.mustImport(ImportRequest{End: r.m.Frontier().IncompleteEnd()})
+	if got := r.m.history.losses.Thinned; got != 4 {
+		t.Errorf("a copy that ends at offset 4 is thinned below %d", got)
+	}
+}

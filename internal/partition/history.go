@@ -163,7 +163,8 @@ type Losses struct {
 	// From and To are the last gap that a send has left, and Previous is the end of the gap before it. The offsets of a gap that
 	// does not exist are 0.
 	Previous, From, To uint64
-	// Thinned is the offset below which retention may have removed all messages but those that queues have pinned.
+	// Thinned is the offset below which retention may have removed all messages but those that queues have pinned. Only in a copy that
+	// has yet to get these is it beyond the end.
 	Thinned uint64
 	// ThinnedAt is the time of the last swap that has thinned, in µs, and rises with each. One below Thinned, after pins have ended,
 	// shows only here. A count would repeat its values after a recovery.
@@ -172,6 +173,14 @@ type Losses struct {
 
 // LossesSize is the length of encoded Losses.
 const LossesSize = 40
+
+// endThinningAt keeps the messages that follow an incomplete copy out of the range that its source had thinned.
+func (l *Losses) endThinningAt(next uint64) {
+	l.Thinned = min(l.Thinned, next)
+	if l.Thinned == 0 {
+		l.ThinnedAt = 0
+	}
+}
 
 // Any reports whether there is a gap, or a segment was thinned.
 func (l Losses) Any() bool { return l.To > 0 || l.Thinned > 0 }
@@ -204,7 +213,8 @@ func (d *decoder) sourceAndLosses(c *Checkpoint) {
 	source, err := DecodeSource(d.Fixed("source", sourceSize))
 	d.FailIf("source", err != nil || source != Source{} && (source.Version == 0 || c.imports == notImported))
 	l := ReadLosses(d.Fixed("losses", LossesSize))
-	d.FailIf("losses", l.Previous > l.From || l.From > l.To || max(l.To, l.Thinned) > c.Next || (l.Thinned > 0) != (l.ThinnedAt > 0))
+	d.FailIf("losses", l.Previous > l.From || l.From > l.To || l.To > c.Next || (l.Thinned > 0) != (l.ThinnedAt > 0))
+	d.FailIf("thinned", l.Thinned > c.Next && (source.Version == 0 || c.imports != importing))
 	thins := d.Uint8("thins")
 	d.FailIf("thins", thins > 1)
 	c.history.source, c.history.losses, c.history.thinningBegun = source, l, thins == 1

@@ -31,6 +31,10 @@ type ImportRequest struct {
 	Queue   *queue.Part
 	End     *ImportEnd
 	Source  *Source
+
+	// Thinned may come with a Source. The copy will lack messages below this offset, which retention has taken from between
+	// the pinned ones. Its readers then learn of that as those of the source do.
+	Thinned uint64
 }
 
 // IsOfCopy reports whether the request comes from a mirror.
@@ -38,6 +42,9 @@ func (r *ImportRequest) IsOfCopy() bool { return r.Source != nil || r.SourceVers
 
 // Operation returns the operation of the request, and its body.
 func (r *ImportRequest) Operation() (operation uint8, body []byte) {
+	if r.Source != nil && r.Thinned > 0 {
+		return OpSource, binary.LittleEndian.AppendUint64(r.Source.Append(nil), r.Thinned)
+	}
 	if r.Source != nil {
 		return OpSource, r.Source.Append(nil)
 	}
@@ -148,12 +155,16 @@ func DecodeImportEnd(b []byte) (*ImportEnd, error) {
 // Import is a decoded OpImport, OpAdopt, OpImportQueue, OpImported or OpSource.
 type Import struct {
 	importSpan
-	body   []byte      // of OpImport
-	adopt  *Adoption   // of OpAdopt
-	queue  *queue.Part // of OpImportQueue
-	end    *ImportEnd  // of OpImported
-	source *Source     // of OpSource
+	body    []byte      // of OpImport
+	adopt   *Adoption   // of OpAdopt
+	queue   *queue.Part // of OpImportQueue
+	end     *ImportEnd  // of OpImported
+	source  *Source     // of OpSource
+	thinned uint64      // likewise
 }
+
+// Source returns what an OpSource says.
+func (op *Import) Source() (_ *Source, thinned uint64) { return op.source, op.thinned }
 
 // isOnlyForRestores reports whether the op brings state that a copy keeps by itself.
 func (op *Import) isOnlyForRestores() bool {
@@ -173,8 +184,7 @@ func (op *Import) batches() iter.Seq[batch.Batch] { return batch.All(op.body) }
 // checksums.
 func DecodeImport(operation uint8, body []byte, partition uint32) (Import, error) {
 	if operation == OpSource {
-		source, err := DecodeSource(body)
-		return Import{source: &source}, err
+		return decodeSourceOp(body)
 	}
 	if operation == OpAdopt {
 		a, err := DecodeAdoption(body)

@@ -62,6 +62,7 @@ func (g *groupModel) afterRemains(op vsr.Op) uint64 {
 	if im := &g.imports; im.ended > 0 && im.ended <= op && g.generationAt(op) == g.generationAt(im.ended) {
 		first = max(first, im.thinned)
 	}
+	first = max(first, g.thinnedAtSource(op))
 	for _, r := range g.compaction.rewrites {
 		if r.Thins && r.swappedBy(op, g.generationAt(op), r.Base) {
 			first = max(first, r.end())

@@ -22,10 +22,11 @@ type copyModel struct {
 	// deletedBelow is what clients have asked to delete since the promotion.
 	deletedBelow uint64
 
-	start   uint64
-	first   uint64           // the mirror has deleted the records below it
-	records []*galgo.Message // by offset - start; nil where it has none
-	ends    []copyEnd
+	start     uint64
+	first     uint64           // the mirror has deleted the records below it
+	records   []*galgo.Message // by offset - start; nil where it has none
+	ends      []copyEnd
+	thinnings []copyEnd // the offsets below which the source had thinned what the copy lacked
 
 	completeAt int64 // when the metadata first counted it as complete
 
@@ -130,9 +131,16 @@ func (c *mirrorCheck) learnCopy(g *groupModel, p *vsr.Prepare) (err error) {
 }
 
 func (c *mirrorCheck) learnStart(g *groupModel, p *vsr.Prepare) error {
-	s, err := partition.DecodeSource(p.Body)
-	if len(g.copy.records) > 0 || s.Start <= g.next {
+	op, err := partition.DecodeImport(p.Operation, p.Body, 0)
+	if err != nil {
 		return err
+	}
+	s, thinned := op.Source()
+	if thinned > 0 {
+		g.copy.thinnings = append(g.copy.thinnings, copyEnd{p.Op, thinned})
+	}
+	if len(g.copy.records) > 0 || s.Start <= g.next {
+		return nil
 	}
 	if s.Start > g.copy.of.first {
 		c.fail("M1", "the copy of %v starts at offset %d, and the source at %d", g.copy.of, s.Start, g.copy.of.first)
@@ -243,4 +251,17 @@ func (c *mirrorCheck) checkDropped(g *groupModel, op vsr.Op, below uint64) {
 	if !g.copy.closed {
 		c.w.cover.MirrorDropped++
 	}
+}
+
+// thinnedAtSource returns the offset below which a copy lacks what its source had thinned, as far as it has got by an op.
+func (g *groupModel) thinnedAtSource(op vsr.Op) (below uint64) {
+	if g.copy == nil {
+		return 0
+	}
+	for _, t := range g.copy.thinnings {
+		if t.op <= op {
+			below = max(below, min(t.next, g.copiedAt(op), g.readableEnd(op)))
+		}
+	}
+	return below
 }

@@ -62,12 +62,13 @@ var (
 	ReportedLosses  = since(Level7, "telling a group what it has lost in a partition where it has no offset")
 	StreamsByACL    = since(Level7, "managing streams and the credentials of all users by ACLs")
 	SettledKeys     = since(Level7, "a key hash other than kafka and iggy")
+	CopiedLosses    = since(Level7, "a mirror whose copy knows which messages only a queue has kept")
 	RestoredLosses  = since(Level7, "a backup that knows which messages only a queue has kept")
 	OneRetention    = since(Level7, "a limit of retention that means the same under each of its names")
 )
 
 // operationNeeds has the operations that the level above LevelServed adds.
-var operationNeeds = map[Operation]Capability{OperationMoveGroupStart: ReportedLosses, OperationSettleKeys: SettledKeys}
+var operationNeeds = map[Operation]Capability{OperationMoveGroupStart: ReportedLosses, OperationSettleKeys: SettledKeys, OperationEndKeyMove: SettledKeys}
 
 // Has reports whether a cluster at this level has a capability.
 func (l Level) Has(c Capability) bool { return l >= c.Level }

@@ -40,6 +40,7 @@ type partitionCopy struct {
 	stop           *mirrors.Stop // that is to be recorded
 	accepted       *mirrors.Stop
 	sourceEnd      uint64
+	thinned        uint64 // see partition.ImportRequest
 	notBefore      time.Time
 
 	remainsOf thinning // only for followThinning

@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/mirror/source"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/kafka/records"
@@ -124,7 +125,8 @@ func (f *fetcher) take(ctx context.Context, c *partitionCopy, got *source.Fetche
 		}
 	}
 	if !c.hasBegun() && c.Source.ThinnedAt != got.ThinnedAt { // It does not miss what was gone before it began.
-		if c.Source.ThinnedAt = got.ThinnedAt; got.Thinned > end { // These records may be older than that time, and the next are not.
+		c.acceptThinning(got)
+		if got.Thinned > end { // These records may be older than that time, and the next are not.
 			return nil
 		}
 	}
@@ -228,8 +230,16 @@ func (f *fetcher) checkThinning(ctx context.Context, c *partitionCopy, got *sour
 	if !isHarmless && !c.mayPassExpired(got.Thinned) {
 		return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Expired, To: got.Thinned})
 	}
-	c.Source.ThinnedAt = got.ThinnedAt
+	c.acceptThinning(got)
 	return f.store(ctx, c, c.position().Epoch)
+}
+
+// acceptThinning lets the copy go on without what retention has removed at the source. The next store records that.
+func (c *partitionCopy) acceptThinning(got *source.Fetched) {
+	c.Source.ThinnedAt = got.ThinnedAt
+	if got.Thinned > c.base+c.Next {
+		c.thinned = got.Thinned - c.base
+	}
 }
 
 // mayPassExpired reports whether an administrator has accepted the loss of the records from the end of the copy up to an offset.
@@ -321,6 +331,9 @@ func (f *fetcher) storeAndDelete(ctx context.Context, c *partitionCopy, epoch in
 		ThinnedAt: c.Source.ThinnedAt,
 	}
 	req := partition.ImportRequest{Group: c.group, After: c.Next, DeleteBelow: below, SourceVersion: c.Source.Version, Source: &next}
+	if c.thinned > 0 && f.o.View().Level().Has(schema.CopiedLosses) {
+		req.Thinned = c.thinned
+	}
 	if !c.hasBegun() {
 		next.Start, req.After = c.Next, 0
 	}

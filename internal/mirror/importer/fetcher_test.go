@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/mirror/source"
 	"galgo/internal/partition"
@@ -80,7 +81,7 @@ func TestACopyStopsForEachThinningAfterItsFirstRecords(t *testing.T) {
 		"only behind the copy":         {[]response{{2, 0, 0}, {5, 3, 1}}, 6, false},
 		"ahead of the copy":            {[]response{{2, 0, 0}, {5, 4, 1}}, 3, true},
 	} {
-		o := Options{Mirror: new(mirrors.Mirror), Clock: clock.System{}, Local: holdingEngine{}, Random: func() uint64 { return 1 }, Count: func(int) {}, BatchMax: 1 << 20}
+		o := Options{Mirror: new(mirrors.Mirror), View: metadata.New().View, Clock: clock.System{}, Local: holdingEngine{}, Random: func() uint64 { return 1 }, Count: func(int) {}, BatchMax: 1 << 20}
 		f := fetcher{Importer: New(o), asked: time.Now(), retentions: map[string]uint64{"": galgo.Never}}
 		c := partitionCopy{accepted: &mirrors.Stop{Reason: mirrors.Unverified, To: 9}}
 		c.rules.Store(&topicRules{tombstoneRetention: galgo.Never})

@@ -214,6 +214,18 @@ func TestThinningThatOvertakesACopyStopsIt(t *testing.T) {
 	s.thin()
 	s.check(s.admin.AcceptMirrorLoss(t.Context(), client.MirrorTopics{Name: "m"}))
 	s.awaitCopy()
+	s.wantSameStart()
+}
+
+// wantSameStart fails if a reader of the copy would pass the thinned offsets without a report.
+func (s *pinnedSource) wantSameStart() {
+	s.t.Helper()
+	starts, err := s.here.ListStartOffsets(s.t.Context(), "orders")
+	s.check(starts, err)
+	start, _ := starts.Lookup("orders", 0)
+	if uint64(start.Offset) != s.sent {
+		s.t.Errorf("readers of the copy begin at offset %d, and those of the source at %d", start.Offset, s.sent)
+	}
 }
 
 func TestACopyThatBeginsAfterTheThinningLosesNothing(t *testing.T) {
@@ -231,4 +243,5 @@ func TestACopyThatBeginsAfterTheThinningLosesNothing(t *testing.T) {
 	if !slices.Contains(here, 0) || !slices.Contains(here, 3) {
 		t.Errorf("the copy has the offsets %v, and lacks dead letters", here)
 	}
+	s.wantSameStart()
 }
