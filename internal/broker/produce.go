@@ -217,6 +217,9 @@ func (c *Conn) Add(out *Outbox, s *Session, b *Batch, done func(partition.SendRe
 		return
 	default:
 		c.broker.counters.received(b.Records)
+		if b.Verdict.placement != 0 {
+			done = retryingMoved(done, b.Idempotent)
+		}
 		if b.To.codec != compression.None {
 			b.replace(c.broker.compression.Compress(b.Records, b.To.codec))
 		}
@@ -225,7 +228,7 @@ func (c *Conn) Add(out *Outbox, s *Session, b *Batch, done func(partition.SendRe
 	to := &out.sends[len(out.sends)-1] // A literal would be copied twice.
 	to.Group, to.Batch, to.Borrowed, to.Memory, to.Generation = b.To.group, b.Records, b.Borrowed, b.Memory, generation
 	to.Client, to.Request, to.Idempotent, to.Follows, to.Transaction = client, b.Number, b.Idempotent, b.Follows, b.Transaction
-	to.User, to.Born, to.Done = s.Actor.User, s.Actor.Born, done
+	to.User, to.Born, to.Placement, to.Done = s.Actor.User, s.Actor.Born, b.Verdict.placement, done
 }
 
 // Produce sends batches concurrently, skipping those without records, and waits for their replies. After a timeout all

@@ -72,6 +72,8 @@ type keyRule struct {
 	partition uint32
 	hashes    schema.KeyHashes
 	settled   bool
+	moving    bool   // a move of its keys is open
+	placement uint32 // see partition.SendRequest
 }
 
 func keyRuleOf(view *metadata.View, to PartitionRef) (rule keyRule) {
@@ -82,9 +84,14 @@ func keyRuleOf(view *metadata.View, to PartitionRef) (rule keyRule) {
 	if err == nil && view.ChecksKeys(t) && to.Partition < t.Partitions {
 		rule.topic, rule.partition = t, to.Partition
 		rule.hashes, rule.settled = t.Options.SettledHashes()
+		moves := t.Options.KeyMoves()
+		rule.moving, rule.placement = moves.Open != schema.NoKeyMove, moves.Count+1
 	}
 	return rule
 }
+
+// knows reports whether a record with a key can be stored without a change of the metadata.
+func (r *keyRule) knows(key []byte) bool { return !r.moving && r.fitting(r.hashes, key) == r.hashes }
 
 func (r *keyRule) fitting(s schema.KeyHashes, key []byte) schema.KeyHashes {
 	return s.Fitting(key, r.partition, r.topic.Partitions)
@@ -116,13 +123,14 @@ func (r *keyRule) fit(b *Batch) (keyFit, error) {
 	return f, err
 }
 
-// settleTries allows for a settlement that another change of the topic has overtaken.
-const settleTries = 3
+// settleTries allows for the end of a move, and for a settlement that another change of the topic has overtaken.
+const settleTries = 4
 
 // findMisplaced returns the first record of a batch that would give its key a second partition. If the batch rules out some of
 // the hashes that its topic may have, it has that recorded first.
 func (c *Conn) findMisplaced(ctx context.Context, s *Session, b *Batch) (*validation.Mismatch, galgo.Code) {
-	for try := range settleTries {
+	refreshed := false
+	for range settleTries {
 		view := c.broker.backend.View()
 		rule := keyRuleOf(view, b.To)
 		if rule.topic == nil || b.Keys == KeysUnchecked {
@@ -132,19 +140,26 @@ func (c *Conn) findMisplaced(ctx context.Context, s *Session, b *Batch) (*valida
 		switch {
 		case err != nil:
 			return nil, galgo.CodeInvalidFormat
+		case rule.moving:
+			if !c.endKeyMove(ctx, s, rule.topic) {
+				return nil, galgo.CodeTransientNotAccepted
+			}
 		case fit.hashes == rule.hashes && (rule.settled || !fit.hidden):
+			b.Verdict.placement = rule.placement
 			return nil, galgo.CodeOK
 		case !fit.hashes.IsEmpty():
 			if !c.settleKeys(ctx, s, view, &rule, &fit) {
 				return nil, galgo.CodeTransientNotAccepted
 			}
-		case try > 0:
+		case refreshed:
 			e, _ := entryOf(view, b.To.Stream, b.To.Topic)
 			m := &validation.Mismatch{Record: fit.last, Reason: rule.explain(e.FullName(), &fit, b.Keys)}
 			c.Warn("a batch is refused, because an ordered queue would lose the order of a key", slog.String("reason", m.Reason))
 			return m, galgo.CodeKeyMisplaced
 		case !c.Refresh(ctx): // The refusal is final, and another node may just have changed the topic.
 			return nil, galgo.CodeTransientNotAccepted
+		default:
+			refreshed = true
 		}
 	}
 	return nil, galgo.CodeTransientNotAccepted
@@ -201,6 +216,21 @@ func (r *keyRule) explain(topic string, fit *keyFit, origin KeyOrigin) string {
 	}
 	return fmt.Sprintf("topic %q has an ordered queue and keys with the hash %v, by which this key is not in partition %d of %d; %s. Restart a producer that "+
 		"has not noticed new partitions. Declare a partitioner of your own with galgo topic update %[1]s --key-hash custom", topic, hash, r.partition, count, remedy)
+}
+
+// retryingMoved has the client repeat a batch whose keys have moved on its way, so that it is checked again. Only of an
+// idempotent batch may the router have sent an earlier copy.
+func retryingMoved(done func(partition.SendReply), idempotent bool) func(partition.SendReply) {
+	return func(reply partition.SendReply) {
+		switch {
+		case reply.Code != partition.CodeKeysMoved:
+		case idempotent:
+			reply.Code = galgo.CodeTransientNotCommitted
+		default:
+			reply.Code = galgo.CodeTransientNotAccepted
+		}
+		done(reply)
+	}
 }
 
 // probeOfMisplaced gives the reply to a probe the code of the batch that it stands for.

@@ -14,14 +14,12 @@ import (
 // Verdict is the result of comparing a batch with the schemas and the key hash that its topic demands. Conn.Send gets one for each batch
 // that has none, so a protocol asks first only to explain a refusal, or to save work.
 type Verdict struct {
-	decided bool
-	code    galgo.Code
+	decided   bool
+	code      galgo.Code
+	placement uint32 // see partition.SendRequest
 	// Mismatch is nil unless the batch is refused for one of its own records.
 	Mismatch *validation.Mismatch
 }
-
-// Passed is the verdict on a batch whose topic has no Screen, or whose records that all knows.
-func Passed() Verdict { return Verdict{decided: true} }
 
 // Probe is the verdict with which an idempotent batch is only looked up; see partition.SendRequest.IsProbe.
 func Probe() Verdict { return Verdict{decided: true, code: galgo.CodeSchemaMismatch} }
@@ -73,13 +71,21 @@ func (c *Conn) ScreenOf(to PartitionRef, mayValidate bool) *Screen {
 
 // Knows reports whether a record passes.
 func (s *Screen) Knows(e record.Encoded) bool {
-	return (s.schemas == nil || s.schemas.Knows(e)) && (s.keys.topic == nil || s.keys.fitting(s.keys.hashes, e.Key) == s.keys.hashes)
+	return (s.schemas == nil || s.schemas.Knows(e)) && (s.keys.topic == nil || s.keys.knows(e.Key))
+}
+
+// Passed is the verdict on a batch whose records the screen all knows. It may be nil.
+func (s *Screen) Passed() Verdict {
+	if s == nil {
+		return Verdict{decided: true}
+	}
+	return Verdict{decided: true, placement: s.keys.placement}
 }
 
 // CheckSchemas is Conn.CheckSchemas, without its lookup for a topic that demands nothing.
 func (d *Destination) CheckSchemas(c *Conn, s *Session, b *Batch) {
 	if !d.topic.Options.Configs.MayValidate() && !d.view.ChecksKeys(d.topic) {
-		b.Verdict = Passed()
+		b.Verdict = Verdict{decided: true}
 	}
 	c.CheckSchemas(context.Background(), s, b)
 }

@@ -161,7 +161,7 @@ func TestSchemaIDsAllocateNothingPerRecord(t *testing.T) {
 	if got := testing.AllocsPerRun(20, func() {
 		b.Verdict = broker.Verdict{}
 		r.conn.CheckSchemas(t.Context(), r.session, &b)
-	}); got > 5 || b.Verdict != broker.Passed() {
+	}); got > 5 || b.Verdict != (*broker.Screen)(nil).Passed() {
 		t.Errorf("100 records take %v allocations, and get %+v", got, b.Verdict)
 	}
 }

@@ -33,6 +33,17 @@ func (e *Engine) Current() bool {
 	return !e.meta.Revalidating() && e.current.Load() && e.commit.Load() >= e.acknowledgedOp.Load()
 }
 
+// hasPlacement is data.Config.HasPlacement.
+func (e *Engine) hasPlacement(id vsr.GroupID, placement uint32) bool {
+	view := e.View()
+	p, exists := view.PartitionOf(uint64(id))
+	if !exists {
+		return false
+	}
+	t, exists := view.TopicOf(p)
+	return exists && e.Current() && t.Options.KeyMoves().Count < placement
+}
+
 // Fresh implements backend.Backend for a single node, which has every acknowledged write. In a
 // cluster the router queries the primary instead.
 func (e *Engine) Fresh(done func(ok bool)) { done(e.Current()) }

@@ -151,10 +151,11 @@ func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 			return res
 		}
 		a.Nodes.pin(&m.s, c.user, res.changes)
-		old, _ = m.s.catalog.topic(stream, topic)
 	}
-	t := *old
+	grown, _ := m.s.catalog.topic(stream, topic)
+	t := *grown
 	t.Options = m.s.normalized(a.To.DeclaringHash(&a.From, m.s.level), t.Partitions)
+	m.s.openKeyMove(old, &t)
 	m.s.catalog.putTopic(&t)
 	res.changes = append(res.changes, Change{Kind: TopicUpdated, Stream: t.Stream, Topic: t.ID})
 	return res

@@ -5,25 +5,25 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// KeyMove is what decides the partitions of a topic's keys after a change.
-type KeyMove struct {
+// KeyPlacement is what decides the partitions of a topic's keys after a change.
+type KeyPlacement struct {
 	Topic      *Topic // as it is now
 	Partitions uint32
 	Hash       galgo.KeyHash
 }
 
-// KeyMoveOf finds the topic whose partitions or options a client's request changes. ok is false for any other request, and for
+// PlacementAfter finds the topic whose partitions or options a client's request changes. ok is false for any other request, and for
 // one that the state machine will refuse as invalid or not permitted.
-func (v *View) KeyMoveOf(who schema.Actor, op schema.Operation, body []byte) (m KeyMove, ok bool) {
+func (v *View) PlacementAfter(who schema.Actor, op schema.Operation, body []byte) (m KeyPlacement, ok bool) {
 	find := func(stream, topic galgo.Identifier, undecodable error) bool {
 		t, code := v.s.catalog.topic(stream, topic)
 		if undecodable == nil && code == galgo.CodeOK {
-			m = KeyMove{t, t.Partitions, t.Options.KeyHash}
+			m = KeyPlacement{t, t.Partitions, t.Options.KeyHash}
 		}
 		return m.Topic != nil && !t.Options.FixedPartitions
 	}
 	allows := func(rule Rule) bool { return v.Allows(who, rule, m.Topic.Stream, m.Topic.ID) }
-	updated := func(to schema.TopicOptions, invalid error) (KeyMove, bool) {
+	updated := func(to schema.TopicOptions, invalid error) (KeyPlacement, bool) {
 		m.Hash = to.KeyHash
 		return m, invalid == nil && allows(RuleConfigureTopic)
 	}

@@ -74,10 +74,11 @@ func (s *state) settleKeys(k KeySettlement) Output {
 
 // unsettleKeys forgets the hashes of a topic that has lost its last ordered queue, because any keys may follow.
 func (s *state) unsettleKeys(t *Topic) []Change {
-	if _, settled := t.Options.SettledHashes(); !settled || s.queues.HasOrdered(t.Stream, t.ID) {
+	unchecked := t.Options.WithoutSettledHashes()
+	if unchecked == t.Options || s.queues.HasOrdered(t.Stream, t.ID) {
 		return nil
 	}
-	return s.replaceOptions(t, t.Options.WithoutSettledHashes())
+	return s.replaceOptions(t, unchecked)
 }
 
 func (s *state) replaceOptions(old *Topic, options schema.TopicOptions) []Change {

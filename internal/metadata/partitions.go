@@ -36,6 +36,7 @@ func (m *Machine) createPartitions(c call, req schema.PartitionsRequest, countMa
 	changes := s.catalog.addPartitions(&t, req.Count, c.timestamp, s.revision)
 	s.addPlaced(changes, c.placement.of(0))
 	t.resize(old.Partitions, s.level)
+	s.openKeyMove(old, &t)
 	s.catalog.putTopic(&t)
 	s.groups.reassign(&t, s.level)
 	return result{changes: changes}
@@ -67,6 +68,7 @@ func (m *Machine) deletePartitions(c call, req schema.PartitionsRequest) result 
 	changes := s.catalog.dropPartitions(&t, req.Count, s.level)
 	s.dropRemoved(changes)
 	t.resize(old.Partitions, s.level)
+	s.openKeyMove(old, &t)
 	s.catalog.putTopic(&t)
 	s.revision++
 	s.groups.reassign(&t, s.level)

@@ -89,6 +89,7 @@ func (m *Machine) changeTopic(c call, stream, topic galgo.Identifier, name *stri
 		return rejected(code)
 	}
 	t.Options = t.Options.DeclaringHash(&old.Options, s.level)
+	s.openKeyMove(old, &t)
 	s.catalog.putTopic(&t)
 	return result{changes: []Change{{Kind: TopicUpdated, Stream: t.Stream, Topic: t.ID}}}
 }

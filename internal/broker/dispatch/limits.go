@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"cmp"
+
 	"galgo/internal/broker/limits"
 	"galgo/internal/partition"
 	"galgo/internal/partition/queue"

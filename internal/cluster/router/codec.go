@@ -126,7 +126,7 @@ func decodeMetadataReply(b []byte) (r metadata.Response, err error) {
 // appendSend encodes a produce request without its batch, which follows on the wire. The fields and
 // their bytes: 8 group, 16 client, 8 request, 4 user, 4 purge generation, 8 op that created the user,
 // 8 metadata op that the primary needs to check the permission, 1 kind. For a batch of a transaction, the two ops of its
-// proof follow, with 8 bytes each.
+// proof follow, with 8 bytes each. Then a placement follows, if there is one, with 4 bytes.
 func appendSend(b []byte, r *partition.SendRequest, seen uint64) []byte {
 	le := binary.LittleEndian
 	b = le.AppendUint64(b, r.Group)
@@ -136,10 +136,14 @@ func appendSend(b []byte, r *partition.SendRequest, seen uint64) []byte {
 	b = le.AppendUint32(b, r.Generation)
 	b = le.AppendUint64(b, r.Born)
 	b = le.AppendUint64(b, seen)
-	if r.Transaction.Begun == 0 {
-		return append(b, kindOf(r))
+	b = append(b, kindOf(r)|flagsOf(r))
+	if r.Transaction.Begun != 0 {
+		b = le.AppendUint64(le.AppendUint64(b, r.Transaction.Begun), r.Transaction.Seen)
 	}
-	return le.AppendUint64(le.AppendUint64(append(b, kindOf(r)|sendTransactional), r.Transaction.Begun), r.Transaction.Seen)
+	if r.Placement != 0 {
+		b = le.AppendUint32(b, r.Placement)
+	}
+	return b
 }
 
 // The kinds of produce requests. A release that does not check sequence numbers refuses the last
@@ -151,7 +155,18 @@ const (
 	sendFollowing
 
 	sendTransactional = 1 << 7 // a flag on the last two
+	sendPlaced        = 1 << 6 // a flag from level 7 on
 )
+
+func flagsOf(r *partition.SendRequest) (flags byte) {
+	if r.Transaction.Begun != 0 {
+		flags |= sendTransactional
+	}
+	if r.Placement != 0 {
+		flags |= sendPlaced
+	}
+	return flags
+}
 
 func kindOf(r *partition.SendRequest) byte {
 	switch {
@@ -169,16 +184,19 @@ func decodeSend(b []byte) (r partition.SendRequest, seen uint64, err error) {
 	if len(b) < sendSize {
 		return r, 0, errMalformed
 	}
-	le, kind := binary.LittleEndian, b[56]&^sendTransactional
+	le, kind := binary.LittleEndian, b[56]&^(sendTransactional|sendPlaced)
 	r = partition.SendRequest{
 		Group: le.Uint64(b), Request: le.Uint64(b[24:]), User: le.Uint32(b[32:]), Born: le.Uint64(b[40:]), Batch: b[sendSize:],
 		Generation: le.Uint32(b[36:]), Idempotent: kind != sendPlain, Follows: kind == sendFollowing,
 	}
 	copy(r.Client[:], b[8:])
-	if kind != b[56] && kind >= sendSequenced && len(r.Batch) >= 16 {
+	if b[56]&sendTransactional != 0 && kind >= sendSequenced && len(r.Batch) >= 16 {
 		r.Transaction, r.Batch = partition.TransactionProof{Begun: le.Uint64(r.Batch), Seen: le.Uint64(r.Batch[8:])}, r.Batch[16:]
 	}
-	if kind != kindOf(&r) || kind != b[56] && r.Transaction.Begun == 0 {
+	if b[56]&sendPlaced != 0 && len(r.Batch) >= 4 {
+		r.Placement, r.Batch = le.Uint32(r.Batch), r.Batch[4:]
+	}
+	if b[56] != kindOf(&r)|flagsOf(&r) {
 		return r, 0, errMalformed
 	}
 	return r, le.Uint64(b[48:]), nil

@@ -407,6 +407,17 @@ func TestKindsOfSendsTravel(t *testing.T) {
 	}
 }
 
+func TestPlacementTravelsBesideATransaction(t *testing.T) {
+	id := partition.NewSequencedProducer(1).ID
+	for _, proof := range []partition.TransactionProof{{}, {Begun: 3, Seen: 4}} {
+		sent := partition.SendRequest{Idempotent: true, Client: id, Placement: 7, Transaction: proof}
+		got, _, err := decodeSend(append(appendSend(nil, &sent, 0), "batch"...))
+		if err != nil || got.Placement != 7 || got.Transaction != proof || string(got.Batch) != "batch" {
+			t.Errorf("%+v arrives as %+v: %v", sent, got, err)
+		}
+	}
+}
+
 func (*fakeNode) AnnounceCommit() {}
 
 func newRouter(local Local, self membership.NodeID, peers Peers) *Router {

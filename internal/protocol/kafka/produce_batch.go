@@ -94,6 +94,7 @@ type parsedBatch struct {
 	*delivery
 	batch    broker.Batch
 	produced records.Produced
+	screen   *broker.Screen // nil if the topic demands nothing
 
 	keepsWindow bool // see acquireDecoder
 }

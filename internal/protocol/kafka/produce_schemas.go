@@ -11,8 +11,9 @@ import (
 // screenSchemas has the conversion compare the ids and keys of the records with what their topic demands, while it has them
 // decompressed anyway.
 func (p *parsedBatch) screenSchemas() {
-	if screen := p.of.conn.ScreenOf(p.batch.To, p.produced.MayNeedSchemas); screen != nil {
-		p.produced.Screen = screen
+	p.screen = p.of.conn.ScreenOf(p.batch.To, p.produced.MayNeedSchemas)
+	if p.screen != nil {
+		p.produced.Screen = p.screen
 	}
 }
 
@@ -23,7 +24,7 @@ func (p *parsedBatch) checkSchemas() bool {
 	case p.verdict != broker.Verdict{}:
 		b.Verdict = p.verdict
 	case !p.produced.HasUnknown:
-		b.Verdict = broker.Passed()
+		b.Verdict = p.screen.Passed()
 	default:
 		p.leaveWindow() // The other producers of the partition must not wait for this check.
 		p.of.conn.CheckSchemas(p.of.beginWait(), p.of.session, b)

@@ -104,7 +104,7 @@ func (d *Shard) Remove(id vsr.GroupID, moved bool) {
 	g.replica.Remove(proposed)
 	d.direct.window.release(&g.directWriter)
 	g.runWaiting(true)
-	g.readers.RunApplied(g.reportedOp)
+	g.readers.RunApplied(^vsr.Op(0))
 	g.endWatches(true)
 	d.memory.remove(g)
 	d.surplus.measure(&g.surplus, 0)

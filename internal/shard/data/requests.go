@@ -254,11 +254,10 @@ func (d *Shard) DeleteRecords(req partition.WriteHeader, body partition.DeleteRe
 }
 
 // Confirm commits a no-op as a read barrier. A replica that has applied the no-op has everything
-// that any replica had served before. A single node needs none.
+// that any replica had served or admitted before. A single node only waits for its ops in flight.
 func (d *Shard) Confirm(req partition.WriteHeader, allowed Allowed, done func(partition.OffsetReply)) {
 	if !d.cfg.InCluster() {
-		g := d.groups.byID[vsr.GroupID(req.Group)]
-		done(partition.OffsetReply{Found: g != nil && g.readable() && d.cfg.Histories.gapDue(g)})
+		d.confirmAlone(vsr.GroupID(req.Group), done)
 		return
 	}
 	// The gap is looked up before the no-op, so that the barrier covers any send that has already left it.
@@ -271,4 +270,20 @@ func (d *Shard) Confirm(req partition.WriteHeader, allowed Allowed, done func(pa
 		r.Found = gapDue
 		done(r)
 	})
+}
+
+func (d *Shard) confirmAlone(id vsr.GroupID, done func(partition.OffsetReply)) {
+	g := d.groups.byID[id]
+	reply := partition.OffsetReply{Found: g != nil && g.readable() && d.cfg.Histories.gapDue(g)}
+	if g == nil || g.replica.Core().Head() <= g.replica.Core().CommitMin() {
+		done(reply)
+		return
+	}
+	g.readers.Add(g.replica.Core().Head(), func(applied bool) {
+		if !applied {
+			reply = partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}
+		}
+		done(reply)
+	})
+	d.groups.wake(g)
 }

@@ -141,6 +141,8 @@ func (s *send) admit(ts uint64, hasRoom bool) (awaitsOp bool) {
 	case s.isSequenced():
 		return s.admitSequenced(ts, hasRoom)
 	case req.Idempotent && g.respondIfDuplicate(req, s.reply):
+	case s.isOutdated():
+		s.refuse(partition.CodeKeysMoved)
 	case !s.mayProceed(ts), !hasRoom, !d.cfg.Space.Admit(len(req.Batch)):
 		s.refuse(galgo.CodeTransientNotAccepted)
 	default:
@@ -148,6 +150,11 @@ func (s *send) admit(ts uint64, hasRoom bool) (awaitsOp bool) {
 		return true
 	}
 	return false
+}
+
+// isOutdated reports whether the keys of the topic may have moved since the batch was checked.
+func (s *send) isOutdated() bool {
+	return s.req.Placement != 0 && !s.d.cfg.HasPlacement(s.g.spec.ID, s.req.Placement)
 }
 
 // mayProceed reports whether the partition can take the client's next write.
@@ -173,6 +180,8 @@ func (s *send) admitSequenced(ts uint64, hasRoom bool) (awaitsOp bool) {
 		g.respondIfDuplicate(req, s.reply)
 	case code != galgo.CodeOK:
 		s.refuse(code)
+	case verdict == partition.Fresh && s.isOutdated():
+		s.refuse(partition.CodeKeysMoved)
 	case !s.mayProceed(ts), verdict == partition.Fresh && !(hasRoom && d.cfg.Space.Admit(len(req.Batch))):
 		s.refuse(galgo.CodeTransientNotAccepted)
 	case verdict == partition.Fresh:

@@ -1,0 +1,35 @@
+package data
+
+import (
+	"testing"
+
+	"galgo"
+	"galgo/internal/partition"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/vsr"
+)
+
+func TestBehindABarrierEachBatchFromBeforeAMoveIsVisibleOrRefused(t *testing.T) {
+	moves := uint32(0)
+	d, exec := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
+		c.HasPlacement = func(_ vsr.GroupID, placement uint32) bool { return moves < placement }
+	})
+	d.Create(spec(1))
+	stored(t, d, exec, 1, 10)
+	send := func(placement uint32) *galgo.Code {
+		code := new(galgo.CodeTransientNotCommitted)
+		d.Send(partition.SendRequest{Group: 1, Batch: record(10), Placement: placement}, func(r partition.SendReply) { *code = r.Code })
+		return code
+	}
+	inFlight := send(1)
+	d.Turn()
+	moves++
+	late, visible := send(1), uint64(0)
+	d.Confirm(partition.WriteHeader{Group: 1}, nil, func(partition.OffsetReply) { visible = d.groups.byID[1].machine.NextOffset() })
+	drive(d, exec)
+	checked := send(2)
+	drive(d, exec)
+	if *inFlight != galgo.CodeOK || visible != 2 || *late != partition.CodeKeysMoved || *checked != galgo.CodeOK {
+		t.Errorf("in flight: %v, with %d messages behind the barrier; late: %v; checked again: %v", *inFlight, visible, *late, *checked)
+	}
+}
