@@ -53,11 +53,12 @@ func (c *Conn) Change(ctx context.Context, s *Session, r RequestID, change Chang
 		return refused(change.Operation, galgo.CodeInvalidOptionValue)
 	}
 	if view.Queues().AnyOrdered() && !isRetry(view, s, r) {
-		topics, code := admitKeyMoves(c.QueryNode(ctx, s), &change)
+		fences := &keyFences{ctx: ctx, conn: c, session: s}
+		defer fences.lift()
+		code := admitKeyMoves(fences, &change)
 		if code != galgo.CodeOK {
 			return refused(change.Operation, code)
 		}
-		defer c.endKeyMoves(ctx, s, topics)
 	}
 	endTokenDeletion := s.beginTokenDeletion(ctx, c, &change)
 	audited := c.broker.audit.BeginChange(view, s.Actor, c.Address, audit.Operation{

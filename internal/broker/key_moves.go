@@ -16,25 +16,18 @@ import (
 )
 
 // A change that moves keys lets a new job of a key overtake the unfinished ones in its former partition. Only the partitions
-// know those, so the check comes before the log. It is repeated afterwards, for the jobs that have arrived meanwhile.
+// know those, so the check comes before the log, and once more behind the fence of key_fence.go.
 
 // JobsUnfinishedAdvice follows the text of galgo.CodeJobsUnfinished.
 const JobsUnfinishedAdvice = "stop the producers, and let the queue finish its jobs or cancel them; one partition serves any number of workers"
 
 // CheckKeyMove returns a *galgo.Error if ordered queues forbid that a topic gets this number of partitions and this hash.
 func CheckKeyMove(q *Query, t *metadata.Topic, partitions uint32, hash galgo.KeyHash) error {
-	switch {
-	case partitions != t.Partitions:
-		return q.checkKeyMove(t, schema.MoveByPartitions, hash)
-	case hash != t.Options.KeyHash && hash != galgo.KeyHashCustom:
-		return q.checkKeyMove(t, schema.MoveByHash, hash)
-	}
-	return nil
-}
-
-func (q *Query) checkKeyMove(t *metadata.Topic, move schema.KeyMove, hash galgo.KeyHash) error {
-	if move == schema.MoveByPartitions {
+	if partitions != t.Partitions {
 		return q.refuseUnfinished(t, "another number of partitions would move keys", func(fetch.Jobs) bool { return true })
+	}
+	if hash == t.Options.KeyHash || hash == galgo.KeyHashCustom {
+		return nil
 	}
 	hashes, _ := t.Options.SettledHashes()
 	return q.refuseUnfinished(t, "the hash "+hash.String()+" would move keys", func(jobs fetch.Jobs) bool {
@@ -43,39 +36,9 @@ func (q *Query) checkKeyMove(t *metadata.Topic, move schema.KeyMove, hash galgo.
 	})
 }
 
-// endKeyMove ends the open move of a topic's keys if it harms no job, and waits until this node has applied that. Behind the barriers
-// the primaries know of the move, and so refuse the batches that were checked before it.
-func (c *Conn) endKeyMove(ctx context.Context, s *Session, t *metadata.Topic) bool {
-	own := c.Fork(c.Protocol) // Another goroutine of the connection may be reading.
-	q, moves := own.QueryNode(ctx, s), t.Options.KeyMoves()
-	c.waiter.Flush()
-	if len(q.awaitBarriers(t, nil)) > 0 {
-		return false
-	}
-	err := q.checkKeyMove(t, moves.Open, t.Options.KeyHash)
-	if err != nil {
-		c.Warn("a topic takes no messages until its ordered queue has finished the jobs that arrived while its keys were moved", slog.String("reason", err.Error()))
-		return false
-	}
-	end := metadata.KeyMoveEnd{Stream: t.Stream, Topic: t.ID, CreatedAt: t.CreatedAt, Count: moves.Count}
-	reply, ok := own.propose(ctx, metadata.Request{Operation: schema.OperationEndKeyMove, Body: end.Encode()}, nil)
-	return ok && reply.Outcome == metadata.OutcomeReply && own.Reach(ctx, reply.Op)
-}
-
-// endKeyMoves follows a change of topics. The next batch would end their moves too, but by then a seek or a new queue may have
-// brought back jobs from before.
-func (c *Conn) endKeyMoves(ctx context.Context, s *Session, changed []*metadata.Topic) {
-	for _, old := range changed {
-		t, err := c.broker.backend.View().Topic(galgo.NumericID(old.Stream), galgo.NumericID(old.ID))
-		if err == nil && t.Options.KeyMoves().Open != schema.NoKeyMove {
-			c.endKeyMove(ctx, s, t)
-		}
-	}
-}
-
 // refuseUnfinished returns an error if an ordered queue of a topic has unfinished jobs that a change harms.
 func (q *Query) refuseUnfinished(t *metadata.Topic, change string, harms func(fetch.Jobs) bool) error {
-	if _, mirrored := q.view.MirrorOf(t); mirrored || q.view.IsRestoring(t) { // Its queues do not run.
+	if !q.runsQueues(t) {
 		return nil
 	}
 	e, _ := entryOf(q.view, t.Stream, t.ID)
@@ -103,42 +66,48 @@ func (q *Query) refuseUnfinished(t *metadata.Topic, change string, harms func(fe
 	return nil
 }
 
-// admitKeyMoves is CheckKeyMove for any change, and logs why it refuses. Of a bundle it marks only the parts. It returns the topics
-// that may be changed. All other errors are left to the metadata, which thus tells a user without the permission nothing about queues.
-func admitKeyMoves(q *Query, change *Change) (admitted []*metadata.Topic, _ galgo.Code) {
+// admitKeyMoves is CheckKeyMove for any change, and logs why it refuses. Of a bundle it marks only the parts. All other errors are
+// left to the metadata, which thus tells a user without the permission nothing about queues.
+func admitKeyMoves(f *keyFences, change *Change) galgo.Code {
 	if change.Operation == schema.OperationBundle {
-		return admitKeyMovesOfBundle(q, change)
+		return admitKeyMovesOfBundle(f, change)
 	}
+	q := f.query()
 	after, ok := q.view.PlacementAfter(q.by.Actor, change.Operation, change.Body)
 	if !ok {
-		return nil, galgo.CodeOK
+		return galgo.CodeOK
 	}
 	err := CheckKeyMove(q, after.Topic, after.Partitions, after.Hash)
+	if err == nil && q.view.NeedsFence(after.Topic, after.Partitions, after.Hash) && q.runsQueues(after.Topic) {
+		err = f.fence(after)
+	}
 	if err != nil {
 		q.conn.Warn("a change of a topic is refused", slog.String("reason", err.Error()))
-		code, _ := galgo.CodeOf(err)
-		return nil, code
 	}
-	return []*metadata.Topic{after.Topic}, galgo.CodeOK
+	code, _ := galgo.CodeOf(err)
+	return code
 }
 
-func admitKeyMovesOfBundle(q *Query, change *Change) (admitted []*metadata.Topic, _ galgo.Code) {
+func admitKeyMovesOfBundle(f *keyFences, change *Change) galgo.Code {
 	parts, err := schema.DecodeBundle(change.Body)
 	for i, p := range parts {
 		if err != nil || p.Code != galgo.CodeOK || !p.Operation.Bundles() {
 			continue
 		}
-		topics, code := admitKeyMoves(q, &Change{Operation: p.Operation, Body: p.Body})
-		switch {
+		switch code := admitKeyMoves(f, &Change{Operation: p.Operation, Body: p.Body}); {
 		case code.Retriable():
-			return nil, code
+			return code
 		case code != galgo.CodeOK:
 			parts[i].Code, parts[i].Body = code, nil
 			*change = ChangeOf(schema.OperationBundle, parts)
 		}
-		admitted = append(admitted, topics...)
 	}
-	return admitted, galgo.CodeOK
+	return galgo.CodeOK
+}
+
+func (q *Query) runsQueues(t *metadata.Topic) bool {
+	_, mirrored := q.view.MirrorOf(t)
+	return !mirrored && !q.view.IsRestoring(t)
 }
 
 // topicOfKeySubject returns the topic with an ordered queue whose keys serializers encode by a subject.

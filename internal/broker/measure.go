@@ -144,6 +144,10 @@ func (q *Query) awaitBarriers(t *metadata.Topic, ends []uint64) (behind []uint32
 	if t.Partitions < 2 { // No key can be misplaced.
 		return nil
 	}
+	return q.retryBarriers(t, ends)
+}
+
+func (q *Query) retryBarriers(t *metadata.Topic, ends []uint64) (behind []uint32) {
 	for p := range q.view.Partitions(t) {
 		if cleared := int(p.ID) < len(ends) && ends[p.ID] == 0; !cleared {
 			behind = append(behind, p.ID)

@@ -217,9 +217,6 @@ func (c *Conn) Add(out *Outbox, s *Session, b *Batch, done func(partition.SendRe
 		return
 	default:
 		c.broker.counters.received(b.Records)
-		if b.Verdict.placement != 0 {
-			done = retryingMoved(done, b.Idempotent)
-		}
 		if b.To.codec != compression.None {
 			b.replace(c.broker.compression.Compress(b.Records, b.To.codec))
 		}
@@ -262,6 +259,9 @@ func (c *Conn) Produce(ctx context.Context, s *Session, charge *int64, batches .
 	if !ok {
 		*charge = 0
 		return slices.Repeat([]partition.SendReply{{Code: galgo.CodeTransientNotCommitted}}, len(batches))
+	}
+	for i := range replies {
+		batches[i].Verdict.Mismatch = batches[i].Verdict.MismatchOf(replies[i].Code)
 	}
 	return replies
 }

@@ -72,7 +72,7 @@ type keyRule struct {
 	partition uint32
 	hashes    schema.KeyHashes
 	settled   bool
-	moving    bool   // a move of its keys is open
+	moving    bool   // see schema.MoveStep
 	placement uint32 // see partition.SendRequest
 }
 
@@ -85,7 +85,7 @@ func keyRuleOf(view *metadata.View, to PartitionRef) (rule keyRule) {
 		rule.topic, rule.partition = t, to.Partition
 		rule.hashes, rule.settled = t.Options.SettledHashes()
 		moves := t.Options.KeyMoves()
-		rule.moving, rule.placement = moves.Open != schema.NoKeyMove, moves.Count+1
+		rule.moving, rule.placement = moves.Step != schema.NotMoving, moves.Fences+1
 	}
 	return rule
 }
@@ -141,7 +141,7 @@ func (c *Conn) findMisplaced(ctx context.Context, s *Session, b *Batch) (*valida
 		case err != nil:
 			return nil, galgo.CodeInvalidFormat
 		case rule.moving:
-			if !c.endKeyMove(ctx, s, rule.topic) {
+			if !c.awaitKeyMove(ctx, rule.topic) {
 				return nil, galgo.CodeTransientNotAccepted
 			}
 		case fit.hashes == rule.hashes && (rule.settled || !fit.hidden):
@@ -218,19 +218,14 @@ func (r *keyRule) explain(topic string, fit *keyFit, origin KeyOrigin) string {
 		"has not noticed new partitions. Declare a partitioner of your own with galgo topic update %[1]s --key-hash custom", topic, hash, r.partition, count, remedy)
 }
 
-// retryingMoved has the client repeat a batch whose keys have moved on its way, so that it is checked again. Only of an
-// idempotent batch may the router have sent an earlier copy.
-func retryingMoved(done func(partition.SendReply), idempotent bool) func(partition.SendReply) {
-	return func(reply partition.SendReply) {
-		switch {
-		case reply.Code != partition.CodeKeysMoved:
-		case idempotent:
-			reply.Code = galgo.CodeTransientNotCommitted
-		default:
-			reply.Code = galgo.CodeTransientNotAccepted
-		}
-		done(reply)
+var overtakenByMove = &validation.Mismatch{Reason: "the topic has an ordered queue, and its partitions or its hash were being changed while the batch was on its way; send it again"}
+
+// MismatchOf returns what explains the reply to a batch, if anything does.
+func (v *Verdict) MismatchOf(reply galgo.Code) *validation.Mismatch {
+	if reply == partition.CodeKeysMoved && v.code == galgo.CodeOK {
+		return overtakenByMove
 	}
+	return v.Mismatch
 }
 
 // probeOfMisplaced gives the reply to a probe the code of the batch that it stands for.

@@ -3,6 +3,8 @@ package engine
 import (
 	"sync/atomic"
 
+	"galgo"
+	"galgo/internal/partition"
 	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
@@ -33,15 +35,18 @@ func (e *Engine) Current() bool {
 	return !e.meta.Revalidating() && e.current.Load() && e.commit.Load() >= e.acknowledgedOp.Load()
 }
 
-// hasPlacement is data.Config.HasPlacement.
-func (e *Engine) hasPlacement(id vsr.GroupID, placement uint32) bool {
+// checkPlacement is data.Config.CheckPlacement.
+func (e *Engine) checkPlacement(id vsr.GroupID, placement uint32) galgo.Code {
 	view := e.View()
 	p, exists := view.PartitionOf(uint64(id))
-	if !exists {
-		return false
+	if !exists || !e.Current() {
+		return galgo.CodeTransientNotAccepted
 	}
 	t, exists := view.TopicOf(p)
-	return exists && e.Current() && t.Options.KeyMoves().Count < placement
+	if exists && t.Options.KeyMoves().Fences >= placement {
+		return partition.CodeKeysMoved
+	}
+	return galgo.CodeOK
 }
 
 // Fresh implements backend.Backend for a single node, which has every acknowledged write. In a

@@ -307,7 +307,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		},
 		Transfers: e.transfers, TransferWindow: min(max(transferWindow/c.System.Shards, 1<<20), transferWindow/2), Space: o.Space, EraseAfter: o.EraseAfter,
 		IsMemberIDIssued: func(id uint64) bool { return e.View().IsMemberIDIssued(id) },
-		Ranges:           o.Ranges, TransactionForgotten: limits{e}.transactionForgotten, HasPlacement: e.hasPlacement,
+		Ranges:           o.Ranges, TransactionForgotten: limits{e}.transactionForgotten, CheckPlacement: e.checkPlacement,
 		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random, IsRemote: e.Locator.IsRemote, Histories: o.histories(e),
 		Clocks: o.Clocks, QueueBytes: cmp.Or(o.QueueBytes, min(uint64(c.QueuesMemory())/uint64(c.System.Shards), partition.ShardQueueBytesMax)), Applied: o.Applied,
 		NeverGathered: e.neverGathered(), AwaitsRaise: func() bool { return e.View().Level() < e.levelServed },

@@ -121,6 +121,9 @@ func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 	}
 	stream, topic := galgo.NumericID(a.Stream), galgo.NumericID(a.Topic)
 	old, code := m.s.catalog.topic(stream, topic)
+	if code == galgo.CodeOK { // The fence for an alteration comes after its plan.
+		a.From, a.To = a.From.WithKeyMoves(old.Options.KeyMoves()), a.To.WithKeyMoves(old.Options.KeyMoves())
+	}
 	rule := RuleConfigureTopic
 	if a.Added > 0 && a.To.Configs == a.From.Configs {
 		rule = RuleAddPartitions
@@ -138,12 +141,14 @@ func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 		return rejected(CodeRestoring)
 	case old.CreatedAt != a.CreatedAt || old.Partitions != a.Partitions || old.Options != a.From:
 		return outdated()
-	case m.s.isMirrored(old) && mirrors.Overwrites(&a.From, &a.To):
+	case m.s.isMirrored(old) && mirrors.Overwrites(&a.From, &a.To, m.s.level):
 		return rejected(galgo.CodeTopicMirrored)
 	case m.s.breaksProtection(old, &a.To):
 		return rejected(galgo.CodeTopicProtected)
 	case err != nil:
 		return rejected(codeOf(err))
+	case m.s.lacksFence(old, old.Partitions, a.To.KeyHash):
+		return outdated()
 	case a.Added > 0:
 		c.placement = a.Nodes.byReplicaIndex(&m.s, c.placement)
 		res = m.createPartitions(c, schema.PartitionsRequest{Stream: stream, Topic: topic, Count: a.Added}, configuredPartitionsAt(m.s.level))
@@ -155,7 +160,7 @@ func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 	grown, _ := m.s.catalog.topic(stream, topic)
 	t := *grown
 	t.Options = m.s.normalized(a.To.DeclaringHash(&a.From, m.s.level), t.Partitions)
-	m.s.openKeyMove(old, &t)
+	m.s.endKeyMove(old, &t)
 	m.s.catalog.putTopic(&t)
 	res.changes = append(res.changes, Change{Kind: TopicUpdated, Stream: t.Stream, Topic: t.ID})
 	return res

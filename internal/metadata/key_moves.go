@@ -6,59 +6,68 @@ import (
 	"galgo/internal/metadata/stored"
 )
 
-// A job can arrive between the check of a change that moves keys and the change itself. So the change only opens a move. While that
-// is open, nodes store no job. One of them ends it when it has seen that the partitions have no job that the move harms.
+// A change that moves keys must not pass an unfinished job, and only the partitions know those. So that none arrives between the
+// question and the change, the topic is fenced first, and the change takes effect only while it is; see schema.MoveStep.
 
-// openKeyMove notes in t, a copy that is not stored yet, that its keys have other partitions than in old.
-func (s *state) openKeyMove(old, t *Topic) {
-	moves := old.Options.KeyMoves()
-	switch {
-	case !s.checksKeys(t) || t.Partitions < 2:
-		return
-	case t.Partitions != old.Partitions:
-		moves.Open = schema.MoveByPartitions
-	case t.Options.KeyHash != old.Options.KeyHash:
-		moves.Open = max(moves.Open, schema.MoveByHash)
-	default:
-		return
-	}
-	moves.Count++
-	t.Options = t.Options.WithKeyMoves(moves)
+// NeedsFence reports whether a change to a number of partitions and a hash does.
+func (v *View) NeedsFence(t *Topic, partitions uint32, hash galgo.KeyHash) bool {
+	return v.s.needsFence(t, partitions, hash)
 }
 
-// KeyMoveEnd is the body of schema.OperationEndKeyMove. It has no effect if another move has followed.
+func (s *state) needsFence(t *Topic, partitions uint32, hash galgo.KeyHash) bool {
+	return s.checksKeys(t) && (partitions != t.Partitions || hash != t.Options.KeyHash && hash != galgo.KeyHashCustom)
+}
+
+func (s *state) lacksFence(t *Topic, partitions uint32, hash galgo.KeyHash) bool {
+	return s.needsFence(t, partitions, hash) && t.Options.KeyMoves().Step != schema.MoveFenced
+}
+
+// endKeyMove lifts the fence in t, a changed copy of old that is not stored yet, if the change has used it.
+func (s *state) endKeyMove(old, t *Topic) {
+	if s.needsFence(old, t.Partitions, t.Options.KeyHash) {
+		t.Options = t.Options.WithKeyMoves(old.Options.KeyMoves().At(schema.NotMoving))
+	}
+}
+
+// KeyMoveStep is the body of schema.OperationStepKeyMove. It has an effect only in a topic with the state From.
 //
 //	off  size  field
 //	  0     1  version     1
 //	  1     4  stream
 //	  5     4  topic
 //	  9     8  created at
-//	 17     4  count       of the topic's moves
-type KeyMoveEnd struct {
+//	 17     4  fences      of From
+//	 21     1  step        of From
+//	 22     1  to
+type KeyMoveStep struct {
 	Stream, Topic uint32
 	CreatedAt     uint64
-	Count         uint32
+	From          schema.KeyMoves
+	To            schema.MoveStep
 }
 
-func (e KeyMoveEnd) Encode() []byte {
-	b := le.AppendUint32(le.AppendUint32([]byte{stored.BodyVersion}, e.Stream), e.Topic)
-	return le.AppendUint32(le.AppendUint64(b, e.CreatedAt), e.Count)
+func (k KeyMoveStep) Encode() []byte {
+	b := le.AppendUint32(le.AppendUint32([]byte{stored.BodyVersion}, k.Stream), k.Topic)
+	return append(le.AppendUint32(le.AppendUint64(b, k.CreatedAt), k.From.Fences), uint8(k.From.Step), uint8(k.To))
 }
 
-// DecodeKeyMoveEnd reads the body of schema.OperationEndKeyMove.
-func DecodeKeyMoveEnd(body []byte) (KeyMoveEnd, error) {
-	r := stored.NewReader("end key move body", body)
+// DecodeKeyMoveStep reads the body of schema.OperationStepKeyMove.
+func DecodeKeyMoveStep(body []byte) (KeyMoveStep, error) {
+	r := stored.NewReader("step key move body", body)
 	r.Version(stored.BodyVersion)
-	e := KeyMoveEnd{r.Uint32(), r.Uint32(), r.Uint64(), r.Uint32()}
-	return e, r.End()
+	k := KeyMoveStep{r.Uint32(), r.Uint32(), r.Uint64(), schema.KeyMoves{Fences: r.Uint32(), Step: schema.MoveStep(r.Uint8())}, schema.MoveStep(r.Uint8())}
+	if max(k.From.Step, k.To) > schema.MoveFenced {
+		r.Fail(stored.ErrCorrupt, "invalid steps %d and %d", k.From.Step, k.To)
+	}
+	return k, r.End()
 }
 
-// endKeyMove has no result, because the proposer looks at the topic again in any case.
-func (s *state) endKeyMove(e KeyMoveEnd) Output {
+// stepKeyMove has no result, because the proposer looks at the topic again in any case.
+func (s *state) stepKeyMove(k KeyMoveStep) Output {
 	done := Output{Body: schema.AppendResultOK(nil)}
-	t, code := s.catalog.topic(galgo.NumericID(e.Stream), galgo.NumericID(e.Topic))
-	if code == galgo.CodeOK && t.CreatedAt == e.CreatedAt && t.Options.KeyMoves().Count == e.Count && !s.restore.has(t) {
-		done.Changes = s.replaceOptions(t, t.Options.WithoutOpenMove())
+	t, code := s.catalog.topic(galgo.NumericID(k.Stream), galgo.NumericID(k.Topic))
+	if code == galgo.CodeOK && t.CreatedAt == k.CreatedAt && t.Options.KeyMoves() == k.From && !s.restore.has(t) {
+		done.Changes = s.replaceOptions(t, t.Options.WithKeyMoves(k.From.At(k.To)))
 	}
 	return done
 }

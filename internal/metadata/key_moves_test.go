@@ -9,43 +9,44 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-func TestKeyMoveEndBytes(t *testing.T) {
-	e := KeyMoveEnd{1, 2, 3, 4}
-	back, err := DecodeKeyMoveEnd(e.Encode())
-	if got := hex.EncodeToString(e.Encode()); err != nil || back != e || got != "01"+"01000000"+"02000000"+"0300000000000000"+"04000000" {
+func TestKeyMoveStepBytes(t *testing.T) {
+	k := KeyMoveStep{1, 2, 3, schema.KeyMoves{Fences: 4, Step: schema.MoveHolding}, schema.MoveFenced}
+	back, err := DecodeKeyMoveStep(k.Encode())
+	got := hex.EncodeToString(k.Encode())
+	if err != nil || back != k || got != "01"+"01000000"+"02000000"+"0300000000000000"+"04000000"+"01"+"02" {
 		t.Errorf("%s is decoded as %+v: %v", got, back, err)
 	}
 }
 
-func TestAMoveOfKeysStaysOpenUntilItsOwnEnd(t *testing.T) {
+func TestKeysOfAnOrderedQueueMoveOnlyAtAFence(t *testing.T) {
 	r := newQueueRig(t)
 	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{Level: schema.Level7, ID: ClusterID{9}, Founders: testNodes(1)}.Encode()})
-	want := func(step string, count uint32, open schema.KeyMove) {
+	topic := func() *Topic { return r.topic(id(0), id(0)) }
+	change := func(when string, op schema.Operation, partitions uint32) {
 		t.Helper()
-		r.m = restored(t, r.m)
-		if got := r.topic(id(0), id(0)).Options.KeyMoves(); got != (schema.KeyMoves{Count: count, Open: open}) {
-			t.Errorf("%s: %+v", step, got)
-		}
-	}
-	change := func(op schema.Operation) {
 		_, _, err := r.as(clientID(r.admin.Born), op, partitionsBody(id(0), id(0), 1))
-		if err != nil {
-			t.Fatal(err)
+		r.m = restored(t, r.m)
+		if topic().Partitions != partitions {
+			t.Fatalf("%s: %d partitions, want %d: %v", when, topic().Partitions, partitions, err)
 		}
 	}
-	end := func(count uint32) {
-		r.apply(Input{Operation: schema.OperationEndKeyMove, Body: KeyMoveEnd{CreatedAt: r.topic(id(0), id(0)).CreatedAt, Count: count}.Encode()})
+	step := func(from schema.KeyMoves, to schema.MoveStep) {
+		r.apply(Input{Operation: schema.OperationStepKeyMove, Body: KeyMoveStep{CreatedAt: topic().CreatedAt, From: from, To: to}.Encode()})
 	}
-	change(schema.OperationCreatePartitions)
-	want("without an ordered queue", 0, schema.NoKeyMove)
+	next := func(to schema.MoveStep) { step(topic().Options.KeyMoves(), to) }
+	change("without an ordered queue", schema.OperationCreatePartitions, 2)
 	r.alterQueue(galgo.CodeOK, r.admin, queues.Create, 0, "q", queues.Patch{Controls: queues.Controls{Ordered: new(true)}})
-	change(schema.OperationCreatePartitions)
-	change(schema.OperationDeletePartitions)
-	end(1)
-	want("after the end of an earlier move", 2, schema.MoveByPartitions)
-	end(2)
-	want("after its end", 2, schema.NoKeyMove)
-	change(schema.OperationCreatePartitions)
-	r.alterQueue(galgo.CodeOK, r.admin, queues.Delete, 0, "q", queues.Patch{})
-	want("after the last ordered queue has gone", 3, schema.NoKeyMove)
+	change("without a fence", schema.OperationCreatePartitions, 2)
+	next(schema.MoveHolding)
+	change("while it holds", schema.OperationDeletePartitions, 2)
+	next(schema.MoveFenced)
+	step(schema.KeyMoves{Step: schema.MoveHolding}, schema.NotMoving)
+	change("at a fence that a late op has not lifted", schema.OperationCreatePartitions, 3)
+	change("after another change has used the fence", schema.OperationCreatePartitions, 3)
+	next(schema.MoveFenced)
+	next(schema.NotMoving)
+	change("after a batch has lifted it", schema.OperationDeletePartitions, 3)
+	if got := topic().Options.KeyMoves(); got != (schema.KeyMoves{Fences: 2}) {
+		t.Errorf("the topic ends with %+v", got)
+	}
 }

@@ -20,7 +20,7 @@ func (v *View) PlacementAfter(who schema.Actor, op schema.Operation, body []byte
 		if undecodable == nil && code == galgo.CodeOK {
 			m = KeyPlacement{t, t.Partitions, t.Options.KeyHash}
 		}
-		return m.Topic != nil && !t.Options.FixedPartitions
+		return m.Topic != nil
 	}
 	allows := func(rule Rule) bool { return v.Allows(who, rule, m.Topic.Stream, m.Topic.ID) }
 	updated := func(to schema.TopicOptions, invalid error) (KeyPlacement, bool) {
@@ -31,12 +31,12 @@ func (v *View) PlacementAfter(who schema.Actor, op schema.Operation, body []byte
 	case schema.OperationCreatePartitions:
 		if r, err := schema.DecodePartitionsRequest(body); find(r.Stream, r.Topic, err) {
 			m.Partitions += r.Count
-			return m, r.Count <= PartitionsPerRequestMax && allows(RuleAddPartitions)
+			return m, !m.Topic.Options.FixedPartitions && r.Count <= PartitionsPerRequestMax && allows(RuleAddPartitions)
 		}
 	case schema.OperationDeletePartitions:
 		if r, err := schema.DecodePartitionsRequest(body); find(r.Stream, r.Topic, err) {
 			m.Partitions -= r.Count
-			return m, r.Count <= m.Topic.Partitions && allows(RuleManageTopic)
+			return m, !m.Topic.Options.FixedPartitions && r.Count <= m.Topic.Partitions && allows(RuleManageTopic)
 		}
 	case schema.OperationAlterTopic:
 		if a, err := DecodeTopicAlteration(body); find(galgo.NumericID(a.Stream), galgo.NumericID(a.Topic), err) {

@@ -74,11 +74,10 @@ func (s *state) settleKeys(k KeySettlement) Output {
 
 // unsettleKeys forgets the hashes of a topic that has lost its last ordered queue, because any keys may follow.
 func (s *state) unsettleKeys(t *Topic) []Change {
-	unchecked := t.Options.WithoutSettledHashes()
-	if unchecked == t.Options || s.queues.HasOrdered(t.Stream, t.ID) {
+	if _, settled := t.Options.SettledHashes(); !settled || s.queues.HasOrdered(t.Stream, t.ID) {
 		return nil
 	}
-	return s.replaceOptions(t, unchecked)
+	return s.replaceOptions(t, t.Options.WithoutSettledHashes())
 }
 
 func (s *state) replaceOptions(old *Topic, options schema.TopicOptions) []Change {

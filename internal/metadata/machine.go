@@ -170,8 +170,8 @@ func (m *Machine) Apply(in Input) Output {
 		return m.s.applyConsumerClaim(decoded(&in, DecodeConsumerClaim))
 	case schema.OperationSettleKeys:
 		return m.s.settleKeys(decoded(&in, DecodeKeySettlement))
-	case schema.OperationEndKeyMove:
-		return m.s.endKeyMove(decoded(&in, DecodeKeyMoveEnd))
+	case schema.OperationStepKeyMove:
+		return m.s.stepKeyMove(decoded(&in, DecodeKeyMoveStep))
 	case schema.OperationMoveGroupStart:
 		return m.s.moveGroupStart(decoded(&in, DecodeStartChange))
 	case schema.OperationLogin:

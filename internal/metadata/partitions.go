@@ -28,6 +28,8 @@ func (m *Machine) createPartitions(c call, req schema.PartitionsRequest, countMa
 		return rejected(galgo.CodeTooManyPartitions)
 	case count > PartitionsMax-old.Partitions:
 		return rejected(galgo.CodePartitionIDSpaceExhausted)
+	case s.lacksFence(old, old.Partitions+count, old.Options.KeyHash):
+		return outdated()
 	case !c.placement.of(0).fits(s, int(count)):
 		return unplaced()
 	}
@@ -36,7 +38,7 @@ func (m *Machine) createPartitions(c call, req schema.PartitionsRequest, countMa
 	changes := s.catalog.addPartitions(&t, req.Count, c.timestamp, s.revision)
 	s.addPlaced(changes, c.placement.of(0))
 	t.resize(old.Partitions, s.level)
-	s.openKeyMove(old, &t)
+	s.endKeyMove(old, &t)
 	s.catalog.putTopic(&t)
 	s.groups.reassign(&t, s.level)
 	return result{changes: changes}
@@ -63,12 +65,14 @@ func (m *Machine) deletePartitions(c call, req schema.PartitionsRequest) result 
 		return rejected(galgo.CodeInvalidPartitionsCount)
 	case count == 0:
 		return result{}
+	case s.lacksFence(old, old.Partitions-count, old.Options.KeyHash):
+		return outdated()
 	}
 	t := *old
 	changes := s.catalog.dropPartitions(&t, req.Count, s.level)
 	s.dropRemoved(changes)
 	t.resize(old.Partitions, s.level)
-	s.openKeyMove(old, &t)
+	s.endKeyMove(old, &t)
 	s.catalog.putTopic(&t)
 	s.revision++
 	s.groups.reassign(&t, s.level)

@@ -77,11 +77,14 @@ func (m *Machine) changeTopic(c call, stream, topic galgo.Identifier, name *stri
 	if t.Options, err = update(old); err != nil {
 		return rejected(codeOf(err))
 	}
-	if s.isMirrored(old) && (t.Name != old.Name || mirrors.Overwrites(&old.Options, &t.Options)) {
+	if s.isMirrored(old) && (t.Name != old.Name || mirrors.Overwrites(&old.Options, &t.Options, s.level)) {
 		return rejected(galgo.CodeTopicMirrored)
 	}
 	if s.breaksProtection(old, &t.Options) {
 		return rejected(galgo.CodeTopicProtected)
+	}
+	if s.lacksFence(old, t.Partitions, t.Options.KeyHash) {
+		return outdated()
 	}
 	names := newNames{}
 	names.add(s, old, owner.Name, t.Name)
@@ -89,7 +92,7 @@ func (m *Machine) changeTopic(c call, stream, topic galgo.Identifier, name *stri
 		return rejected(code)
 	}
 	t.Options = t.Options.DeclaringHash(&old.Options, s.level)
-	s.openKeyMove(old, &t)
+	s.endKeyMove(old, &t)
 	s.catalog.putTopic(&t)
 	return result{changes: []Change{{Kind: TopicUpdated, Stream: t.Stream, Topic: t.ID}}}
 }

@@ -28,8 +28,8 @@ type SendRequest struct {
 	// Generation is the purge that the batch must follow, or 0. The metadata shows a new incarnation before the partition
 	// has applied the purge, which would then delete a batch that was acknowledged for that incarnation.
 	Generation uint32
-	// Placement is 0, or 1 more than the moves that its topic's keys had when the batch was checked; see schema.KeyMoves. After
-	// another move the batch is refused with CodeKeysMoved.
+	// Placement is 0, or 1 more than the fences that its topic had had when the keys of the batch were checked; see schema.KeyMoves.
+	// After another fence the batch is refused with CodeKeysMoved.
 	Placement uint32
 	// Transaction may be set on a sequenced batch.
 	Transaction TransactionProof
@@ -55,7 +55,7 @@ const (
 	CodeUnknown = galgo.CodeProducerUnknown
 )
 
-// CodeKeysMoved refuses a batch for its Placement. It is final for the router, because the batch needs another check.
+// CodeKeysMoved refuses a batch for its Placement. It is final, because a retry could follow a later batch of its producer.
 const CodeKeysMoved = galgo.CodeKeyMisplaced
 
 // Gate keeps the writes of a client in order. The shard calls Admit on its event loop, just before

@@ -344,7 +344,7 @@ func (n *Node) Decide(req metadata.Request) metadata.Response {
 		default:
 			return metadata.Response{Outcome: metadata.OutcomeReply, Op: out.Session, Born: out.Born}
 		}
-	case schema.OperationAudit, schema.OperationLogin, schema.OperationClaimConsumer, schema.OperationMirror, schema.OperationSettleKeys, schema.OperationEndKeyMove,
+	case schema.OperationAudit, schema.OperationLogin, schema.OperationClaimConsumer, schema.OperationMirror, schema.OperationSettleKeys, schema.OperationStepKeyMove,
 		schema.OperationMoveGroupStart:
 		in.Body = req.Body
 		return metadata.Response{Outcome: metadata.OutcomeReply, Body: n.Apply(in).Body, Op: n.CommitOp()}

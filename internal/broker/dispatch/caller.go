@@ -158,12 +158,13 @@ func (c Caller) ListStates(source Source, states []queue.State, from, to uint64,
 }
 
 // Snapshot returns the state of a source for a mirror. The code is retriable until the queue has started there.
-func (c Caller) Snapshot(source Source) (*queue.Snapshot, galgo.Code) {
-	_, code := c.check(source, policy.ACLRead) // Reasons may quote messages.
-	if code != galgo.CodeOK {
-		return nil, code
+func (c Caller) Snapshot(source Source, limit int) (*queue.Snapshot, galgo.Code) {
+	code := c.checkListing(source, true)
+	t, exists := c.fetcher.View().TopicOf(source.Partition)
+	if code != galgo.CodeOK || !exists {
+		return nil, cmp.Or(code, galgo.CodeTransientNotAccepted)
 	}
-	s, epoch := new(queue.Snapshot), uint64(0)
+	s, epoch := queue.NewCollector(limit, t.Partitions), uint64(0)
 	for {
 		dumped, status, code := c.service.list(c.ctx, c.waiter, source, queue.Step{Action: queue.Dump, From: s.Next})
 		epoch = cmp.Or(epoch, status.Epoch)
@@ -172,7 +173,7 @@ func (c Caller) Snapshot(source Source) (*queue.Snapshot, galgo.Code) {
 			return nil, galgo.CodeTransientNotAccepted
 		}
 		if !s.Add(dumped, &status) {
-			return s, galgo.CodeOK
+			return &s.Snapshot, galgo.CodeOK
 		}
 	}
 }

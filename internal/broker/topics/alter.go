@@ -75,7 +75,7 @@ func (e Editor) planAlteration(entry broker.Entry, a metadata.TopicAlteration) (
 	if a.Added == 0 && a.To == a.From && a.Name == "" {
 		return p, nil
 	}
-	if a.Added > 0 || a.Name != "" || mirrors.Overwrites(&a.From, &a.To) {
+	if a.Added > 0 || a.Name != "" || mirrors.Overwrites(&a.From, &a.To, view.Level()) {
 		err = view.MirrorRefusal(t)
 	}
 	if view.BreaksProtection(t, &a) {

@@ -68,7 +68,7 @@ var (
 )
 
 // operationNeeds has the operations that the level above LevelServed adds.
-var operationNeeds = map[Operation]Capability{OperationMoveGroupStart: ReportedLosses, OperationSettleKeys: SettledKeys, OperationEndKeyMove: SettledKeys}
+var operationNeeds = map[Operation]Capability{OperationMoveGroupStart: ReportedLosses, OperationSettleKeys: SettledKeys, OperationStepKeyMove: SettledKeys}
 
 // Has reports whether a cluster at this level has a capability.
 func (l Level) Has(c Capability) bool { return l >= c.Level }

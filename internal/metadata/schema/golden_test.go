@@ -223,7 +223,7 @@ func TestOperationNumbers(t *testing.T) {
 		OperationRestore:               104,
 		OperationNode:                  105,
 		OperationReassign:              106,
-		OperationEndKeyMove:            94,
+		OperationStepKeyMove:           94,
 		OperationMoveGroupStart:        95,
 		OperationLogin:                 114,
 		OperationClaimConsumer:         116,

@@ -44,8 +44,8 @@ const (
 	OperationCompleteGroupRevocation         Operation = 67
 	OperationTruncatePartition               Operation = 68
 
-	// OperationEndKeyMove records that a move of a topic's keys harms no unfinished job.
-	OperationEndKeyMove Operation = 94
+	// OperationStepKeyMove fences a topic for a change that moves its keys, or lifts the fence.
+	OperationStepKeyMove Operation = 94
 	// OperationMoveGroupStart records where a group begins in a partition in which it has no offset.
 	OperationMoveGroupStart Operation = 95
 	// OperationBootstrap makes the root user and the settings of an empty state. It is the
@@ -191,7 +191,7 @@ var operationNames = map[Operation]string{
 	OperationBackup:                          "backup",
 	OperationRestore:                         "restore",
 	OperationMirror:                          "mirror",
-	OperationEndKeyMove:                      "end key move",
+	OperationStepKeyMove:                     "step key move",
 	OperationSettleKeys:                      "settle keys",
 	OperationNode:                            "change node",
 	OperationReassign:                        "reassign",

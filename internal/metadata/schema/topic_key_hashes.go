@@ -81,7 +81,7 @@ func (o TopicOptions) WithoutSettledHashes() TopicOptions {
 	configs := maps.Collect(o.Configs.All)
 	delete(configs, noteKeyHashes)
 	o.Configs = NewTopicConfigs(configs)
-	return o.WithoutOpenMove()
+	return o
 }
 
 // DeclaringHash returns the options as they replace old ones. A hash that an update has chosen is settled, whatever the

@@ -6,46 +6,47 @@ import (
 	"strings"
 )
 
-// KeyMove is a kind of change that gives keys other partitions. A greater one includes the lesser. The numbers are stored.
-type KeyMove uint8
+// MoveStep says how far a change is that will give keys other partitions. The numbers are stored.
+type MoveStep uint8
 
 const (
-	NoKeyMove KeyMove = iota
-	// MoveByHash is a change of the hash. It harms the jobs that the new hash would put elsewhere.
-	MoveByHash
-	// MoveByPartitions is a change of the number of partitions. It may harm any job.
-	MoveByPartitions
+	// NotMoving is the only step at which nodes pass on batches.
+	NotMoving MoveStep = iota
+	// MoveHolding lets the batches that are on their way arrive.
+	MoveHolding
+	// MoveFenced has the primaries refuse those that still come, so the jobs of the partitions are now all that there are.
+	MoveFenced
 )
 
-// KeyMoves records the changes that have moved the keys of a topic while it had an ordered queue.
+// KeyMoves is the state of such changes in a topic with an ordered queue.
 type KeyMoves struct {
-	Count uint32
-	// Open is the latest move, until a node has seen that it harms no unfinished job.
-	Open KeyMove
+	Fences uint32 // how often it has reached MoveFenced
+	Step   MoveStep
 }
 
-// KeyMoves returns the record of a topic.
+// At returns the state after a step.
+func (m KeyMoves) At(step MoveStep) KeyMoves {
+	if step == MoveFenced {
+		m.Fences++
+	}
+	return KeyMoves{m.Fences, step}
+}
+
+// KeyMoves returns the state of a topic.
 func (o *TopicOptions) KeyMoves() (m KeyMoves) {
-	count, open, noted := strings.Cut(o.Configs.Get(noteKeyMoves), "/")
+	fences, step, noted := strings.Cut(o.Configs.Get(noteKeyMoves), "/")
 	if !noted {
 		return m
 	}
-	n, _ := strconv.ParseUint(count, 10, 32) // Only the server writes notes.
-	kind, _ := strconv.ParseUint(open, 10, 8)
-	return KeyMoves{uint32(n), KeyMove(kind)}
+	n, _ := strconv.ParseUint(fences, 10, 32) // Only the server writes notes.
+	at, _ := strconv.ParseUint(step, 10, 8)
+	return KeyMoves{uint32(n), MoveStep(at)}
 }
 
-// WithKeyMoves returns the options with another record.
+// WithKeyMoves returns the options with another state.
 func (o TopicOptions) WithKeyMoves(m KeyMoves) TopicOptions {
-	o.Configs = o.Configs.with(noteKeyMoves, fmt.Sprintf("%d/%d", m.Count, m.Open)).withRoom()
-	return o
-}
-
-// WithoutOpenMove returns the options with the latest move ended.
-func (o TopicOptions) WithoutOpenMove() TopicOptions {
-	m := o.KeyMoves()
-	if m.Open == NoKeyMove {
-		return o
+	if m != o.KeyMoves() {
+		o.Configs = o.Configs.with(noteKeyMoves, fmt.Sprintf("%d/%d", m.Fences, m.Step)).withRoom()
 	}
-	return o.WithKeyMoves(KeyMoves{Count: m.Count})
+	return o
 }

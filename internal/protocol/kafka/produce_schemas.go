@@ -38,7 +38,7 @@ func (p *parsedBatch) checkSchemas() bool {
 }
 
 func (d *delivery) refuseMismatch(code galgo.Code) {
-	m := d.verdict.Mismatch
+	m := d.verdict.MismatchOf(code)
 	d.refuse(kerr.InvalidRecord, m.Error())
 	d.response.ErrorRecords = []kmsg.ProduceResponseTopicPartitionErrorRecord{{RelativeOffset: int32(m.Record), ErrorMessage: &m.Reason}}
 	d.of.outcome = code

@@ -12,7 +12,12 @@ import (
 func TestBehindABarrierEachBatchFromBeforeAMoveIsVisibleOrRefused(t *testing.T) {
 	moves := uint32(0)
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
-		c.HasPlacement = func(_ vsr.GroupID, placement uint32) bool { return moves < placement }
+		c.CheckPlacement = func(_ vsr.GroupID, placement uint32) galgo.Code {
+			if moves >= placement {
+				return partition.CodeKeysMoved
+			}
+			return galgo.CodeOK
+		}
 	})
 	d.Create(spec(1))
 	stored(t, d, exec, 1, 10)

@@ -135,14 +135,18 @@ func (s *send) enqueue() {
 // admit checks the send just before its op is proposed, and stamps the batch with ts if that op is to store it. If it returns
 // false, it has replied. hasRoom is that of Config.
 func (s *send) admit(ts uint64, hasRoom bool) (awaitsOp bool) {
-	switch d, g, req := s.d, s.g, &s.req; {
+	d, g, req, placed := s.d, s.g, &s.req, galgo.CodeOK
+	if req.Placement != 0 {
+		placed = d.cfg.CheckPlacement(g.spec.ID, req.Placement)
+	}
+	switch {
 	case req.IsProbe():
 		return s.admitProbe(ts)
 	case s.isSequenced():
-		return s.admitSequenced(ts, hasRoom)
+		return s.admitSequenced(ts, hasRoom, placed)
 	case req.Idempotent && g.respondIfDuplicate(req, s.reply):
-	case s.isOutdated():
-		s.refuse(partition.CodeKeysMoved)
+	case placed != galgo.CodeOK:
+		s.refuse(placed)
 	case !s.mayProceed(ts), !hasRoom, !d.cfg.Space.Admit(len(req.Batch)):
 		s.refuse(galgo.CodeTransientNotAccepted)
 	default:
@@ -150,11 +154,6 @@ func (s *send) admit(ts uint64, hasRoom bool) (awaitsOp bool) {
 		return true
 	}
 	return false
-}
-
-// isOutdated reports whether the keys of the topic may have moved since the batch was checked.
-func (s *send) isOutdated() bool {
-	return s.req.Placement != 0 && !s.d.cfg.HasPlacement(s.g.spec.ID, s.req.Placement)
 }
 
 // mayProceed reports whether the partition can take the client's next write.
@@ -172,7 +171,7 @@ func (s *send) mayProceed(ts uint64) bool {
 // gaps where there are none. The primary therefore leaves the batch out of the op, and
 // returns the error only once that has committed. A retry of a batch in flight waits for the
 // original in the same way.
-func (s *send) admitSequenced(ts uint64, hasRoom bool) (awaitsOp bool) {
+func (s *send) admitSequenced(ts uint64, hasRoom bool, placed galgo.Code) (awaitsOp bool) {
 	d, g, req := s.d, s.g, &s.req
 	s.verdict, _ = g.machine.CheckSequenced(req.Client, partition.Sequence(req.Request), req.Follows)
 	switch verdict, code := s.verdict, d.transactions.check(g, req.Transaction); {
@@ -180,8 +179,8 @@ func (s *send) admitSequenced(ts uint64, hasRoom bool) (awaitsOp bool) {
 		g.respondIfDuplicate(req, s.reply)
 	case code != galgo.CodeOK:
 		s.refuse(code)
-	case verdict == partition.Fresh && s.isOutdated():
-		s.refuse(partition.CodeKeysMoved)
+	case verdict == partition.Fresh && placed != galgo.CodeOK:
+		s.refuse(placed)
 	case !s.mayProceed(ts), verdict == partition.Fresh && !(hasRoom && d.cfg.Space.Admit(len(req.Batch))):
 		s.refuse(galgo.CodeTransientNotAccepted)
 	case verdict == partition.Fresh:

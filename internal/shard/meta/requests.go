@@ -122,8 +122,8 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	case schema.OperationSettleKeys:
 		_, err := metadata.DecodeKeySettlement(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level().CheckOperation(req.Operation) != nil
-	case schema.OperationEndKeyMove:
-		_, err := metadata.DecodeKeyMoveEnd(req.Body)
+	case schema.OperationStepKeyMove:
+		_, err := metadata.DecodeKeyMoveStep(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level().CheckOperation(req.Operation) != nil
 	case schema.OperationLogin:
 		_, err := metadata.DecodeLoginOp(req.Body)
@@ -278,7 +278,7 @@ func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Response {
 	case schema.OperationLogout, schema.OperationDetach, schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart,
 		schema.OperationRaiseLevel, schema.OperationReportSessions, schema.OperationBackup, schema.OperationRestore, schema.OperationNode, schema.OperationReassign,
 		schema.OperationBalance, schema.OperationAudit, schema.OperationTransaction, schema.OperationLogin, schema.OperationClaimConsumer, schema.OperationMirror,
-		schema.OperationSettleKeys, schema.OperationEndKeyMove, schema.OperationMoveGroupStart:
+		schema.OperationSettleKeys, schema.OperationStepKeyMove, schema.OperationMoveGroupStart:
 	default:
 		refusal, refused = responseOf(out.Verdict, op)
 	}

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 
@@ -24,61 +25,76 @@ func movingKey() []byte {
 	}
 }
 
-func TestAJobThatArrivesWhilePartitionsAreAddedKeepsItsPlaceInTheOrder(t *testing.T) {
+func TestNoJobIsLeftBehindWhenPartitionsAreAdded(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t)
-	single := kafkatest.Start(t)
+	cluster, single := kafkatest.StartCluster(t), kafkatest.Start(t)
 	for name, at := range map[string][2]*kafkatest.Node{"one node": {single, single}, "three nodes": {cluster[0], cluster[1]}} {
 		t.Run(name, func(t *testing.T) {
 			changer, sender := crewAt(t, at[0]), crewAt(t, at[1])
-			for round, escaped := 0, 0; escaped < 3; round++ {
-				if raceJobWithGrowth(changer, sender, round) {
-					escaped++
-				}
+			for round := range 24 {
+				raceJobWithGrowth(changer, sender, round)
 			}
 		})
 	}
 }
 
-// raceJobWithGrowth reports whether both succeeded, so that the job is unfinished in a partition that its key has left.
-func raceJobWithGrowth(changer, sender *crew, round int) bool {
+// raceJobWithGrowth fails if both succeed, because the job would be unfinished in a partition that its key has left.
+func raceJobWithGrowth(changer, sender *crew, round int) {
 	t, key, topic := sender.t, movingKey(), fmt.Sprint("race-", round)
-	job := func(partitions uint32) *kmsg.ProduceRequest {
-		q := produceOf(int32(galgo.KeyHashKafka.Partition(key, partitions)), batchOf(kmsg.Record{Key: key, Value: key}))
-		q.Topics[0].Topic = topic
-		return q
-	}
-	stores := func(partitions uint32) bool { return producedIn(sender.conn.Ask(job(partitions))).ErrorCode == 0 }
+	job := produceOf(int32(galgo.KeyHashKafka.Partition(key, 2)), batchOf(kmsg.Record{Key: key, Value: key}))
+	job.Topics[0].Topic = topic
 	changer.Topic(topic, 2)
 	queue := changer.own.Queue(topic, "work")
-	finishOne := func() {
-		changer.until("a job is done", func() bool {
-			got, err := queue.Receive(t.Context(), client.ReceiveOptions{Max: 1})
-			changer.ok(err)
-			changer.ok(queue.Acknowledge(t.Context(), client.AckAll(got, client.AckAccept)))
-			return len(got) > 0
-		})
-	}
 	_, err := queue.Create(t.Context(), client.Beginning(), client.QueueOptions{Ordered: new(true)})
 	changer.ok(err)
-	sender.until("the first job is stored", func() bool { return stores(2) })
-	finishOne()
+	sender.until("the first job is stored", func() bool { return producedIn(sender.conn.Ask(job)).ErrorCode == 0 })
+	changer.until("it is done", func() bool {
+		got, err := queue.Receive(t.Context(), client.ReceiveOptions{Max: 1})
+		changer.ok(err)
+		changer.ok(queue.Acknowledge(t.Context(), client.AckAll(got, client.AckAccept)))
+		return len(got) > 0
+	})
 
-	grown := changer.conn.Send(growthOf(topic, 3))
-	for range round % 16 { // The rounds let the change get differently far.
+	response := changer.conn.Send(growthOf(topic, 3))
+	for range round { // The rounds let the change get differently far.
 		sender.conn.Ask(new(kmsg.ApiVersionsRequest))
 	}
-	stored := stores(2)
-	if grown().(*kmsg.CreatePartitionsResponse).Topics[0].ErrorCode != 0 || !stored {
-		return false
+	sent := kerr.ErrorForCode(producedIn(sender.conn.Ask(job)).ErrorCode)
+	grown := kerr.ErrorForCode(response().(*kmsg.CreatePartitionsResponse).Topics[0].ErrorCode)
+	if (sent == nil) == (grown == nil) && !errors.Is(sent, kerr.InvalidRecord) || kerr.IsRetriable(sent) {
+		t.Fatalf("round %d: the job gets %v, and the new partition %v", round, sent, grown)
 	}
-	for range 3 {
-		code := producedIn(sender.conn.Ask(job(3))).ErrorCode
-		if !kerr.IsRetriable(kerr.ErrorForCode(code)) {
-			t.Fatalf("a job that would overtake one of its key gets %v", kerr.ErrorForCode(code))
+}
+
+func TestAChangeOfPartitionsReordersNoPipelinedJobs(t *testing.T) {
+	t.Parallel()
+	cluster := kafkatest.StartCluster(t)
+	k, sender := keyedAt(t, withTopic(cluster[0], keyedPartitions)).ordered(), cluster[1].Dial()
+	key := nthKey(0)
+	for i := 1; galgo.KeyHashKafka.Partition(key, keyedPartitions) != galgo.KeyHashKafka.Partition(key, keyedPartitions+1); i++ {
+		key = nthKey(i)
+	}
+	k.ok(k.setHash(galgo.KeyHashLibrdkafka))
+	k.ok(k.setHash(galgo.KeyHashKafka))
+	job := produceOf(int32(galgo.KeyHashKafka.Partition(key, keyedPartitions)), batchOf(kmsg.Record{Key: key, Value: key}))
+	k.until("the first job is stored", func() bool { return producedIn(sender.Ask(job)).ErrorCode == 0 })
+	k.finish(1)
+
+	grown := k.conn.Send(growthOf("t", keyedPartitions+1))
+	for range 50 { // The change gets ahead of the jobs.
+		sender.Ask(new(kmsg.ApiVersionsRequest))
+	}
+	var responses []func() kmsg.Response
+	for range 200 {
+		responses = append(responses, sender.Send(job))
+	}
+	last := int64(0)
+	for i, response := range responses {
+		got := producedIn(response())
+		if err := kerr.ErrorForCode(got.ErrorCode); kerr.IsRetriable(err) || err == nil && got.BaseOffset <= last {
+			t.Fatalf("job %d gets offset %d after %d: %v", i, got.BaseOffset, last, err)
 		}
+		last = max(last, got.BaseOffset)
 	}
-	finishOne()
-	sender.until("the next job of the key is stored", func() bool { return stores(3) })
-	return true
+	grown()
 }
