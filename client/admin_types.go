@@ -276,6 +276,13 @@ const (
 	MirrorPromoted  = "promoted"
 )
 
+// The values of MirrorSettings.Without.
+const (
+	MirrorSchemas   = "schemas"
+	MirrorDenials   = "denials"
+	MirrorProtected = "protected"
+)
+
 // MirrorDeletion deletes a mirror. Its promoted topics stay.
 type MirrorDeletion struct {
 	Name string `json:"name"`
@@ -316,9 +323,14 @@ type MirrorSettings struct {
 	Exclude []string `json:"exclude,omitempty"`
 	// Rate limits the bytes per second that each node fetches. 0 means no limit.
 	Rate uint64 `json:"rate,omitempty"`
-	ACLs bool   `json:"acls,omitempty"`
-	// Registry is the URL of the schema registry to follow, if any, or those of its nodes with commas.
+	// ACLs copies all ACLs, and not only the denials.
+	ACLs bool `json:"acls,omitempty"`
+	// Registry is the URL of the schema registry to follow, or those of its nodes with commas. A galgo source needs none.
 	Registry string `json:"registry,omitempty"`
+	// Without names what the copies may lack: MirrorSchemas, MirrorDenials or MirrorProtected.
+	Without []string `json:"without,omitempty"`
+	// Whole means that all else follows. The server sets it when it has checked that, so it is false only in a mirror from 0.5.0.
+	Whole bool `json:"whole,omitempty"`
 	// LocalRetention, unless it is empty, is the topic option local_retention of each copy that is not compacted.
 	LocalRetention string `json:"local_retention,omitempty"`
 	Paused         bool   `json:"paused,omitempty"`
@@ -357,11 +369,13 @@ type PlannedMirrorTopic struct {
 
 // MirrorOmission is something that a mirror cannot copy.
 type MirrorOmission struct {
-	Kind   string `json:"kind"` // topic, config, group, offsets, queue, acl or schema
+	Kind   string `json:"kind"` // topic, config, group, offsets, queue, acl, schema or protection
 	Name   string `json:"name"`
 	Reason string `json:"reason"`
 	// Misread means that another schema here, or a read-only subject, keeps a schema out, so its records are decoded wrongly or not at all.
 	Misread bool `json:"misread,omitempty"`
+	// Harmful means that without it records may be misread, shown to a user who is denied them or unprotected, or that finished jobs run again.
+	Harmful bool `json:"harmful,omitempty"`
 }
 
 // Mirror is the status of a mirror.
@@ -375,7 +389,7 @@ type Mirror struct {
 	State string `json:"state"`
 	// CompleteAt is a time at which the source had no record and no commit in the mirrored topics that is missing here.
 	CompleteAt time.Time `json:"complete_at,omitzero"`
-	// ConsistentAt is the time of the point for PromoteRequest.Consistent, if there is one.
+	// ConsistentAt is the time of the point to which PromoteRequest.Lost goes back, if there is one.
 	ConsistentAt time.Time `json:"consistent_at,omitzero"`
 	// LacksPoint means that the source is galgo and the copy has been complete, but that it has no such point.
 	LacksPoint bool            `json:"lacks_point,omitempty"`
@@ -428,9 +442,12 @@ type MirrorTopics struct {
 // PromoteRequest is one attempt to open mirrored topics for sends. Repeat it until it is done.
 type PromoteRequest struct {
 	MirrorTopics
-	// Lost does not ask the source, and accepts that records and commits may be missing.
+	// Lost does not ask the source, and accepts that records and commits may be missing. It hides what was copied after the
+	// last point at which transactions and commits agree, which only a galgo source has.
 	Lost bool `json:"lost,omitempty"`
-	// Consistent, with Lost, hides what was copied after the last point at which transactions and commits agree. The source must be galgo.
+	// PartialTransactions, with Lost, hides nothing, and needs no point.
+	PartialTransactions bool `json:"partial_transactions,omitempty"`
+	// Consistent is the opposite, and the default.
 	Consistent bool `json:"consistent,omitempty"`
 	// Force accepts omissions, and groups that still have members at the source.
 	Force  bool `json:"force,omitempty"`

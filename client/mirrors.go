@@ -42,7 +42,7 @@ func internalSettings(s *MirrorSettings) *adminapi.MirrorSettings {
 	}
 	return &adminapi.MirrorSettings{
 		Brokers: s.Brokers, Security: adminapi.MirrorSecurity(s.Security), Topics: s.Topics, Exclude: s.Exclude,
-		Rate: s.Rate, ACLs: s.ACLs, Registry: s.Registry, LocalRetention: s.LocalRetention, Paused: s.Paused,
+		Rate: s.Rate, ACLs: s.ACLs, Registry: s.Registry, Without: s.Without, Whole: s.Whole, LocalRetention: s.LocalRetention, Paused: s.Paused,
 	}
 }
 
@@ -60,8 +60,10 @@ func (a Admin) AcceptMirrorLoss(ctx context.Context, of MirrorTopics) (int, erro
 
 // PromoteMirror makes one attempt to open mirrored topics for sends. Repeat it until the result is Done.
 func (a Admin) PromoteMirror(ctx context.Context, r PromoteRequest) (Promotion, error) {
-	return ask[Promotion](ctx, a.c, "promote the mirror", adminapi.PromoteMirror,
-		adminapi.PromoteRequest{MirrorTopics: adminapi.MirrorTopics(r.MirrorTopics), Lost: r.Lost, Consistent: r.Consistent, Force: r.Force, DryRun: r.DryRun})
+	return ask[Promotion](ctx, a.c, "promote the mirror", adminapi.PromoteMirror, adminapi.PromoteRequest{
+		MirrorTopics: adminapi.MirrorTopics(r.MirrorTopics), Lost: r.Lost, PartialTransactions: r.PartialTransactions, Force: r.Force, DryRun: r.DryRun,
+		Consistent: r.Consistent || r.Lost && !r.PartialTransactions, // A node of 0.5.0 has the other default.
+	})
 }
 
 // VerifyMirror compares a part of a mirror with its source. Repeat it with the Cursor of each result until that is empty.

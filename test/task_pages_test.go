@@ -130,7 +130,7 @@ go_on() { galgo produce shop.orders 4 --partition 0; echo billing reads $(galgo 
 	goesOn := []string{"billing reads 2 3 4."}
 	runTaskPages(t, strings.NewReplacer(
 		"kafka-0:9092", "127.0.0.1:9092 --acls", "main-0:", "127.0.0.1:", "galgo mirror status", "watch", "mirror delete old", "mirror delete old; galgo acl list app; go_on",
-		"galgo mirror promote main --lost --consistent", "stop 1; galgo mirror promote main --lost --consistent --yes; go_on"),
+		"galgo mirror promote main --lost", "stop 1; galgo mirror promote main --lost --yes; go_on"),
 		taskPage{name: "guides/moving-from-kafka", before: start, prints: append(goesOn, "shop.orders-value", "access tokens are not copied")},
 		taskPage{name: "operate/standby", before: "galgo stream delete shop --yes", prints: goesOn},
 	)

@@ -14,13 +14,13 @@ import (
 
 // mirrorFlags are the settings of a mirror. No flag takes the source's password, which the list of processes would show.
 type mirrorFlags struct {
-	fs                            *flagSet
-	from, topics, exclude         []string
-	rate, registry, clientConfig  string
-	localRetention                string
-	ca, certificate, key          string
-	mechanism, user, passwordFile string
-	acls, tls, dryRun             bool
+	fs                             *flagSet
+	from, topics, exclude, without []string
+	rate, registry, clientConfig   string
+	localRetention                 string
+	ca, certificate, key           string
+	mechanism, user, passwordFile  string
+	acls, tls, dryRun              bool
 }
 
 func (f *mirrorFlags) define(fs *flagSet) {
@@ -30,8 +30,9 @@ func (f *mirrorFlags) define(fs *flagSet) {
 	fs.StringSliceVar(&f.exclude, "exclude", nil, "leave out these topics, in the form of --topics")
 	fs.StringVar(&f.rate, "rate", "", "what each node may fetch in a second, such as 50MB, or none")
 	fs.StringVar(&f.localRetention, "local-retention", "", "what stays on the disks of each copy that is not compacted, such as 1d; the rest moves to the store")
-	fs.BoolVar(&f.acls, "acls", false, "copy the ACLs too")
-	fs.StringVar(&f.registry, "schemas-from", "", "`URL` of a schema registry to copy too, or those of its nodes with commas")
+	fs.BoolVar(&f.acls, "acls", false, "copy all ACLs, and not only the denials")
+	fs.StringSliceVar(&f.without, "without", nil, "what the copies may lack: schemas, denials or protected, separated by commas")
+	fs.StringVar(&f.registry, "schemas-from", "", "`URL` of a schema registry to copy too, or those of its nodes with commas; a galgo source needs none")
 	fs.StringVar(&f.clientConfig, "client-config", "", "a Kafka client's properties `FILE`, with the addresses, TLS and the login")
 	fs.BoolVar(&f.tls, "source-tls", false, "connect to the source with TLS")
 	fs.StringVar(&f.ca, "source-ca", "", "PEM `FILE` with the source's CA; implies --source-tls")
@@ -63,6 +64,7 @@ func (f *mirrorFlags) request(e *env, name string, present client.MirrorSettings
 	override(f.fs, "topics", &r.Topics, f.topics)
 	override(f.fs, "exclude", &r.Exclude, f.exclude)
 	override(f.fs, "local-retention", &r.LocalRetention, f.localRetention)
+	override(f.fs, "without", &r.Without, f.without)
 	override(f.fs, "acls", &r.ACLs, f.acls)
 	if len(r.Brokers) == 0 {
 		return r, usagef("the source has no address: give --from HOST:PORT")
@@ -103,7 +105,7 @@ func (f *mirrorFlags) readProperties(e *env, p *clientprops.Properties, r *clien
 	if r.Registry == "" {
 		r.Credentials.RegistryUsername, r.Credentials.RegistryPassword = "", ""
 		if p.Registry != "" {
-			e.say("The properties name a schema registry. Its schemas are copied only with --schemas-from URL.")
+			e.say("The properties name a schema registry. Unless the source is galgo, its schemas are copied only with --schemas-from URL.")
 		}
 	}
 	if len(p.Ignored) > 0 {

@@ -23,13 +23,14 @@ func mirrorPromoteCommand() *command {
 		long: `Wait until nothing is left to copy, and open the topics for sends. This cannot be undone. Stop the
 producers and consumers at the source first; until then the command prints what it waits for.
 
-If the source is gone, --lost shows what may be missing, and asks before it opens the topics. If it
-was galgo, add --consistent, so that transactions are whole and their programs repeat nothing.`,
-		example: "  galgo mirror promote old\n  galgo mirror promote old --topics 'shop.*'\n  galgo mirror promote main --lost --consistent",
+If the source is gone, --lost shows what may be missing, and asks before it opens the topics. It goes
+back to the last consistent point, at which transactions are whole. Only a galgo source has one.`,
+		example: "  galgo mirror promote old\n  galgo mirror promote old --topics 'shop.*'\n  galgo mirror promote main --lost",
 		flags: func(fs *flagSet) {
 			mirrorTopicsFlag(fs, &r.Topics)
 			fs.BoolVar(&r.Lost, "lost", false, "do not ask the source, and accept that records and commits may be missing")
-			fs.BoolVar(&r.Consistent, "consistent", false, "with --lost: hide what was copied after the last consistent point")
+			fs.BoolVar(&r.PartialTransactions, "partial-transactions", false, "with --lost: keep all that was copied, also parts of transactions")
+			fs.BoolVar(&r.Consistent, "consistent", false, "with --lost: hide what was copied after the last consistent point, which is the default")
 			fs.BoolVar(&r.Force, "force", false, "accept what cannot be copied, and groups that still have members at the source")
 			fs.BoolVar(&r.DryRun, "dry-run", false, "only print what it would wait for, and what may be missing")
 			fs.BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation of --lost")

@@ -104,7 +104,7 @@ func sayMirrorState(e *env, m *client.Mirror) {
 		}
 		if m.LacksPoint {
 			complete += "\nWarning: it has no consistent point, because its copy is behind the source's compaction, or the source tells none." +
-				" Until it has one, a takeover needs promote --lost without --consistent."
+				" Until it has one, a takeover needs promote --lost --partial-transactions."
 		}
 		if m.Throttled {
 			complete = "A quota of the source limits that; consumer_byte_rate of the mirror's login sets it.\n" + complete

@@ -138,7 +138,7 @@ func TestMirrorPromote(t *testing.T) {
 
 	r.respond(call, done)
 	r.expect("promote m --lost -q", ExitUsage, "5 are missing", "--yes")
-	r.wantLast(call, `{"name":"m","lost":true,"dry_run":true}`)
+	r.wantLast(call, `{"name":"m","lost":true,"consistent":true,"dry_run":true}`)
 	r.respond(call, done, done)
 	r.expect("promote m --lost --consistent --yes --force --topics a -o json", ExitOK, `"done":true`)
 	r.wantLast(call, `{"name":"m","topics":["a"],"lost":true,"consistent":true,"force":true}`)

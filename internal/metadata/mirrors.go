@@ -167,9 +167,13 @@ func (s *state) checkMirrorDeletion(m *mirrors.Mirror, c mirrors.Delete) error {
 		case e.Phase == mirrors.Closing:
 			return galgo.Errorf(galgo.CodeLifecycleBusy, "topic %q is being promoted; try again when galgo mirror status %s shows it as promoted", e.Name, m.Name)
 		case isFollowing(e) && s.hasStop(e, mirrors.Promoted):
-			return galgo.Errorf(galgo.CodeLifecycleBusy, "topic %q had been promoted before a recovery, and may have records of its own; run galgo mirror promote %s --topics %[1]s --lost first", e.Name, m.Name)
+			return galgo.Errorf(galgo.CodeLifecycleBusy, "topic %q had been promoted before a recovery, and may have records of its own; run galgo mirror promote %s --topics %[1]s --lost --partial-transactions first", e.Name, m.Name)
 		case isFollowing(e) && !c.WithTopics:
 			return galgo.Errorf(galgo.CodeLifecycleBusy, "mirror %q still copies topics, such as %q; run galgo mirror promote %[1]s to keep them, or galgo mirror delete %[1]s --with-topics", m.Name, e.Name)
+		}
+		t, exists := s.topicOfMirror(e)
+		if exists && isFollowing(e) && s.isProtected(t) {
+			return galgo.Errorf(galgo.CodeTopicProtected, "the copy of topic %q is protected; if its messages are meant to go, first run galgo topic update %[1]s --set protected=false", e.Name)
 		}
 	}
 	return nil

@@ -1,6 +1,8 @@
 package mirror
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"slices"
 
@@ -33,6 +35,7 @@ func (s *Service) Create(ctx context.Context, by schema.Actor, r adminapi.Mirror
 	if err := view.CheckMirror(mirrors.Op{Change: mirrors.Create{Name: r.Name}}); err != nil {
 		return plan, err
 	}
+	r.Whole = true
 	if err := s.o.configure(m, &r); err != nil {
 		return plan, err
 	}
@@ -67,11 +70,12 @@ func (s *Service) Update(ctx context.Context, r adminapi.MirrorRequest) (plan ad
 	if redirected && r.Credentials == nil && old.Sealed != "" { // Otherwise an administrator could have them sent to any server.
 		return plan, invalid("the change affects where or how the credentials are sent; give them again")
 	}
+	needsCheck := r.DryRun || r.Credentials != nil || !changesOnlyPace(was, r.MirrorSettings)
+	r.Whole = was.Whole || needsCheck
 	if err := s.o.configure(&m, &r); err != nil {
 		return plan, err
 	}
-	// Rate and pause can be changed while the source is away.
-	if was.Rate, was.Paused = r.Rate, r.Paused; r.DryRun || r.Credentials != nil || string(encodeJSON(was)) != m.Settings {
+	if needsCheck {
 		if plan, err = s.o.check(ctx, view, &m); err != nil || r.DryRun {
 			return plan, err
 		}
@@ -83,6 +87,28 @@ func (s *Service) Update(ctx context.Context, r adminapi.MirrorRequest) (plan ad
 	return plan, s.o.unlessStored(&m, err)
 }
 
+// changesOnlyPace reports whether an update can do without the source, which may be away. One that changes nothing has a mirror
+// from 0.5.0 checked.
+func changesOnlyPace(from, to adminapi.MirrorSettings) bool {
+	changesPace := from.Rate != to.Rate || from.Paused != to.Paused
+	to.Rate, to.Paused, to.Whole = from.Rate, from.Paused, from.Whole
+	return bytes.Equal(encodeJSON(from), encodeJSON(to)) && (changesPace || from.Whole)
+}
+
+func checkWithout(s *adminapi.MirrorSettings) error {
+	for _, part := range s.Without {
+		switch {
+		case part != adminapi.MirrorSchemas && part != adminapi.MirrorDenials && part != adminapi.MirrorProtected:
+			return invalid("a mirror cannot go without %.100q; want schemas, denials or protected", part)
+		case part == adminapi.MirrorSchemas && s.Registry != "":
+			return invalid("--without schemas contradicts --schemas-from; give one of them")
+		case part == adminapi.MirrorDenials && s.ACLs:
+			return invalid("--without denials contradicts --acls; give one of them")
+		}
+	}
+	return nil
+}
+
 // configure validates a request, and gives its settings and credentials to m.
 func (o *Options) configure(m *mirrors.Mirror, r *adminapi.MirrorRequest) (err error) {
 	switch {
@@ -91,7 +117,7 @@ func (o *Options) configure(m *mirrors.Mirror, r *adminapi.MirrorRequest) (err e
 	case r.Rate != 0 && r.Rate < rateMin:
 		return invalid("the rate is %d bytes per second, want at least %d, or 0 for no limit; a unit may be missing, as in 50MB", r.Rate, rateMin)
 	}
-	if err := checkPatterns(slices.Concat(r.Topics, r.Exclude)); err != nil {
+	if err := cmp.Or(checkPatterns(slices.Concat(r.Topics, r.Exclude)), checkWithout(&r.MirrorSettings)); err != nil {
 		return err
 	}
 	if m.Settings = string(encodeJSON(r.MirrorSettings)); r.Credentials != nil {

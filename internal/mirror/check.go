@@ -11,6 +11,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/mirror/source"
+	"galgo/internal/partition/queue"
 )
 
 // sourceCheck makes each kind of request that a mirror will make, so that a missing right shows before anything is created.
@@ -31,7 +32,7 @@ func (o *Options) check(ctx context.Context, view *metadata.View, m *mirrors.Mir
 	}
 	defer l.source.Close()
 	c := sourceCheck{link: l, view: view, MirrorPlan: adminapi.MirrorPlan{Topics: []adminapi.PlannedMirrorTopic{}}}
-	for _, step := range []func(context.Context) error{c.chooseTopics, c.measure, c.checkNative, c.countGroups, c.countQueues, c.tryOptional} {
+	for _, step := range []func(context.Context) error{c.chooseTopics, c.measure, c.checkNative, c.countGroups, c.countQueues, c.tryCopiers, c.refuseHarm} {
 		if err := step(ctx); err != nil {
 			return adminapi.MirrorPlan{}, invalid("%s", textOf(err))
 		}
@@ -142,7 +143,7 @@ func (c *sourceCheck) checkNative(ctx context.Context) error {
 		return nil
 	}
 	ends, err := c.ends(ctx, c.partitions, 0)
-	c.Omissions = append(c.Omissions, c.omissionsOfEnds(c.partitions, ends)...)
+	c.Omissions = append(c.Omissions, omissionsOfUngrouped(c.partitions, ends)...)
 	return err
 }
 
@@ -161,7 +162,7 @@ func (c *sourceCheck) warnOfMissingOffers() {
 }
 
 func (c *sourceCheck) countQueues(ctx context.Context) error {
-	all, err := c.source.Queues(ctx, nil, c.names())
+	all, err := c.source.Queues(ctx, nil, c.names(), queue.SnapshotUsual)
 	if err != nil {
 		c.warn("the queues and share groups of the source cannot be read, and the mirror is not complete without them: %s", textOf(err))
 		return nil
@@ -205,27 +206,41 @@ func (l *link) doubtsAboutACLs(ctx context.Context, topics []string) []string {
 		"or by allow.everyone.if.no.acl.found, are refused here until you grant them rights"}
 }
 
-// optionalTime bounds the dry run, which reads a whole registry.
-const optionalTime = 12 * time.Second
+// copiersTime bounds the dry run, which reads a whole registry.
+const copiersTime = 12 * time.Second
 
-func (c *sourceCheck) tryOptional(ctx context.Context) error {
+func (c *sourceCheck) tryCopiers(ctx context.Context) error {
 	if c.settings.ACLs {
 		c.warn("all ACLs follow, also those of other topics and of the cluster, so the source's administrators can grant rights here until the promotion")
 		c.Warnings = append(c.Warnings, c.doubtsAboutACLs(ctx, c.names())...)
 	}
 	for _, p := range c.copied {
-		if put, ok := p.change.(mirrors.PutTopic); ok && put.To.Configs.MayValidate() && c.settings.Registry == "" {
+		if put, ok := p.change.(mirrors.PutTopic); ok && put.To.Configs.MayValidate() && !c.mirror.IsGalgo && c.settings.Registry == "" {
 			c.warn("topics such as %s have configs for schema validation; add --schemas-from, or sends may fail after the promotion", p.topic.Name)
 			break
 		}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	timeout := c.Clock.AfterFunc(optionalTime, cancel)
-	omissions, err := c.followOptional(ctx, c.OptionalCopiers(), true)
+	timeout := c.Clock.AfterFunc(copiersTime, cancel)
+	omissions, err := c.followWith(ctx, c.Copiers(), true)
 	if c.Omissions = append(c.Omissions, omissions...); !timeout.Stop() && err != nil {
-		c.warn("ACLs and schemas could not be checked within %v; galgo mirror status will show whether they follow", optionalTime)
+		c.warn("ACLs and schemas could not be checked within %v; galgo mirror status will show whether they follow", copiersTime)
 		return nil
 	}
 	return err
+}
+
+// refuseHarm comes last. The reasons name the ways to go on.
+func (c *sourceCheck) refuseHarm(context.Context) error {
+	var reasons []string
+	for _, o := range mostImportant(c.Omissions) {
+		if o.Harmful && len(reasons) < namesShown {
+			reasons = append(reasons, fmt.Sprintf("%s %q: %s", o.Kind, o.Name, o.Reason))
+		}
+	}
+	if len(reasons) > 0 {
+		return fmt.Errorf("the copy would lack what gives its records their meaning or protection. %s", strings.Join(reasons, ". "))
+	}
+	return nil
 }

@@ -29,9 +29,9 @@ var errNoPoint = errors.New("the source has told none, or has removed records of
 // coordinator is the part of a mirror that runs on the metadata primary. Two may run at a time; see publishRound.
 type coordinator struct {
 	topicCopier
-	service  *Service
-	findings *findings
-	schemas  *schemaProgress
+	service       *Service
+	findings      *findings
+	prerequisites *prerequisites
 	// A copy that is always behind reaches only the oldest round. The newest ends the wait for records that the source has lost.
 	oldest, newest *round
 	published      *round
@@ -82,11 +82,6 @@ func (c *coordinator) publishReached(ctx context.Context) {
 		}
 		missing := r.missing
 		reached := r.isReached(c.Options) && r.isConfirmed(ctx, c.service, c.mirror.ID)
-		hasSchemas := c.hasTriedSchemas(r)
-		if reached && !hasSchemas {
-			_ = r.checkCleaned(ctx, c.link) // publish asks again, and reports the error.
-		}
-		reached = reached && hasSchemas
 		valid := r.isValid(c.Backend.View())
 		if valid && !reached {
 			if r == c.oldest {
@@ -103,19 +98,6 @@ func (c *coordinator) publishReached(ctx context.Context) {
 		c.oldest, c.advanced = c.newest, c.Clock.Now()
 		return
 	}
-}
-
-// hasTriedSchemas reports whether a round need no longer wait for the schemas of its records. If they could not be copied, its
-// commits go on, but it is not complete and has no point.
-func (c *coordinator) hasTriedSchemas(r *round) bool {
-	if c.settings.Registry == "" || c.published != nil && slices.Equal(r.watermarks, c.published.watermarks) {
-		return true
-	}
-	ended, copied := c.schemas.since(r.read)
-	if ended && !copied {
-		r.markIncomplete()
-	}
-	return ended
 }
 
 func (c *coordinator) watchProgress(r *round, closer bool) {
@@ -137,6 +119,13 @@ func (c *coordinator) publish(ctx context.Context, r *round) {
 	isNews := last == nil || !slices.Equal(r.commits, last.commits) || !slices.Equal(r.watermarks, last.watermarks) ||
 		!slices.Equal(r.queues.wanted, last.queues.wanted) || r.began.Sub(last.began) >= slowInterval
 	completes := r.isWhole() && isNews
+	if isNews {
+		err := c.prerequisites.await(ctx)
+		if err != nil {
+			c.findings.post(jobCommits, nil, err)
+			return
+		}
+	}
 	err := c.publishRound(ctx, r, func(_ *metadata.View, m *mirrors.Mirror) mirrors.Change {
 		if completes && m.CompleteAt != r.at() && !r.isOvertaken(m) {
 			return mirrors.Complete{Version: m.Version, At: r.at()}

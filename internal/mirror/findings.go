@@ -27,7 +27,7 @@ const (
 	jobUngrouped
 	jobWatermarks
 	jobCommits
-	jobOptional
+	jobPrerequisites
 	jobVerify
 	jobClose
 	jobHideAgain

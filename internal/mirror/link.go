@@ -1,7 +1,6 @@
 package mirror
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -128,17 +127,6 @@ func (l *link) ends(ctx context.Context, of []source.Partition, op uint64) (ends
 		return nil, fmt.Errorf("%s: %w", partitionName(of[i].Topic, of[i].Index), ends[i].Err)
 	}
 	return ends, err
-}
-
-func (l *link) followOptional(ctx context.Context, copiers []OptionalCopier, dryRun bool) (omissions []adminapi.MirrorOmission, failures error) {
-	for _, e := range copiers {
-		some, err := e.Follow(ctx, l.mirror, l.settings, l.credentials, l.source, dryRun)
-		if err != nil && failures != nil { // A delay is shown as one line.
-			err = fmt.Errorf("%w. Also: %w", failures, err)
-		}
-		omissions, failures = append(omissions, some...), cmp.Or(err, failures)
-	}
-	return omissions, failures
 }
 
 // topicsIn returns the selected topics of a mirror that are in one of the phases, by name.

@@ -18,13 +18,12 @@ import (
 // pointTimeout is how long commits wait for a round with a point, so that the troubles before a loss do not cost the last one.
 const pointTimeout = time.Minute
 
-// point is the part of a round that only a galgo source has (M19 to M22).
+// point is the part of a round that only a galgo source has (M10, M20, M21).
 type point struct {
 	op   uint64        // of the source's metadata; 0 if the round has no point
 	ends []mirrors.End // of the settled topics
 	// repartitioned has the copies that may skip records, as they were before the commits were read.
 	repartitioned []repartitionedCopy
-	uncleaned     bool // see checkCleaned
 }
 
 type repartitionedCopy struct {
@@ -54,7 +53,7 @@ func (r *round) readGroups(ctx context.Context, l *link, q source.GroupQuery) (e
 func (r *round) readEnds(ctx context.Context, l *link) error {
 	partitions := atSource(r.partitions)
 	ends, err := l.ends(ctx, partitions, r.op)
-	r.ungrouped = l.omissionsOfEnds(partitions, ends)
+	r.ungrouped = omissionsOfUngrouped(partitions, ends)
 	settled, ranges := namesOf(r.settled), 0
 	for i, e := range ends {
 		p := r.partitions[i]
@@ -75,9 +74,8 @@ func (r *round) readEnds(ctx context.Context, l *link) error {
 }
 
 // checkCleaned takes the point from a round that is reached, if the source may have compacted records of it before they were copied.
-// It asks only once, and at once, because what the source does while the round waits for its schemas no longer matters.
 func (r *round) checkCleaned(ctx context.Context, l *link) error {
-	if r.op == 0 || r.uncleaned {
+	if r.op == 0 {
 		return nil
 	}
 	now, err := l.ends(ctx, atSource(r.partitions), 0)
@@ -88,7 +86,6 @@ func (r *round) checkCleaned(ctx context.Context, l *link) error {
 	if slices.ContainsFunc(r.ends, func(e mirrors.End) bool { return cleaned[e.Group] > e.Stable }) {
 		r.op = 0
 	}
-	r.uncleaned = err == nil
 	return err
 }
 
@@ -197,7 +194,7 @@ func (o *Options) isHole(ctx context.Context, group, from, to uint64) (bool, err
 
 // refusePoint says why topics cannot be promoted at the point (M23).
 func refusePoint(view *metadata.View, m *mirrors.Mirror, topics []*mirrors.Topic) error {
-	const instead = "--lost alone opens the topics as they are, and programs may then repeat work"
+	const instead = "--partial-transactions opens the topics as they are, so transactions may be here in part, and programs may repeat work"
 	var newer []string
 	for _, t := range topics {
 		if view.HasMirrorStop(t, mirrors.Promoted) {
@@ -210,11 +207,11 @@ func refusePoint(view *metadata.View, m *mirrors.Mirror, topics []*mirrors.Topic
 	}
 	switch {
 	case !m.IsGalgo:
-		return conflict("--consistent needs galgo as the source of mirror %s; %s", m.Name, instead)
+		return conflict("mirror %s has no consistent point, because its source is not galgo; %s", m.Name, instead)
 	case m.PointAt == 0 && len(topics) > 0:
 		return conflict("mirror %s has no consistent point: its copy was incomplete or behind the source's compaction, or the source has told none; %s", m.Name, instead)
 	case len(newer) > 0:
-		return conflict("the consistent point of mirror %s is older than the copy of %s; promote that first with --lost --topics, and then the rest with --lost --consistent", m.Name, listOf(newer))
+		return conflict("the consistent point of mirror %s is older than the copy of %s; promote that first with --lost --partial-transactions --topics, and then the rest with --lost", m.Name, listOf(newer))
 	}
 	return nil
 }
@@ -239,7 +236,8 @@ func (p *promotion) warnOfHiding(view *metadata.View) {
 		}
 	}
 	if at := timeOf(p.mirror.PointAt).Format(time.RFC3339); offsets > 0 {
-		p.warn("going back to the consistent point of %s hides %d copied offsets of %s; they count as aborted, so only consumers with read_uncommitted get them", at, offsets, listOf(slices.Compact(topics)))
+		p.warn("going back to the consistent point of %s hides %d copied offsets of %s; they count as aborted, so only consumers with read_uncommitted get them. "+
+			"If no program uses transactions, --partial-transactions keeps them", at, offsets, listOf(slices.Compact(topics)))
 	} else if len(unknown) == 0 {
 		p.warn("going back to the consistent point of %s hides no copied record", at)
 	}

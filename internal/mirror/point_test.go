@@ -16,6 +16,7 @@ import (
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/mirror/importer"
 	"galgo/internal/mirror/source"
 	"galgo/internal/partition"
@@ -54,7 +55,7 @@ func (s *scriptedSource) Groups(context.Context, source.GroupQuery) ([]source.Gr
 	return s.groups, nil
 }
 
-func (s *scriptedSource) Queues(context.Context, []string, []string) ([]source.Queue, error) {
+func (s *scriptedSource) Queues(context.Context, []string, []string, int) ([]source.Queue, error) {
 	s.asked = append(s.asked, "queues")
 	return s.queues, nil
 }
@@ -78,8 +79,8 @@ func newRig(t *testing.T) *rig { return newRigOf(t, true) }
 
 func newRigOf(t *testing.T, isGalgo bool) *rig {
 	r := &rig{Node: brokertest.NewNode(t), t: t, from: new(scriptedSource), now: time.Now(), beforeOp: func() {}}
-	r.ChangeMirror(t, 0, mirrors.Create{Name: "m", IsGalgo: isGalgo, Settings: `{"brokers":["b"]}`})
-	r.service = New(Options{Backend: r, Local: r, Clock: clock.System{}, Log: slog.New(slog.DiscardHandler)})
+	r.ChangeMirror(t, 0, mirrors.Create{Name: "m", IsGalgo: isGalgo, Settings: `{"brokers":["b"],"whole":true}`})
+	r.service = New(Options{Backend: r, Local: r, Clock: clock.System{}, Log: slog.New(slog.DiscardHandler), Copiers: func() []Copier { return nil }})
 	r.addTopic(rigTopic)
 	return r
 }
@@ -142,6 +143,7 @@ func (r *rig) advance(to uint64, groups int) {
 // publish reads a round some time after the last, and takes it as reached.
 func (r *rig) publish(after time.Duration) *round {
 	c := coordinator{topicCopier: topicCopier{link: r.link(), configsDue: r.now.Add(time.Hour)}, findings: &findings{clock: clock.System{}}}
+	c.prerequisites = newPrerequisites(c.link)
 	read, err := readRound(r.t.Context(), &c.topicCopier, false)
 	r.want(err, "<nil>")
 	r.now = r.now.Add(after)
@@ -197,16 +199,16 @@ func TestADoubtfulRoundHasNoPoint(t *testing.T) {
 func TestAConsistentPromotionNeedsAPoint(t *testing.T) {
 	r := newRig(t)
 	try := func(consistent bool) string {
-		return fmt.Sprint(r.service.Promote(t.Context(), adminapi.PromoteRequest{MirrorTopics: adminapi.MirrorTopics{Name: "m"}, Lost: true, Consistent: consistent, DryRun: true}))
+		return fmt.Sprint(r.service.Promote(t.Context(), adminapi.PromoteRequest{MirrorTopics: adminapi.MirrorTopics{Name: "m"}, Lost: true, PartialTransactions: !consistent, DryRun: true}))
 	}
-	r.want(refusePoint(r.View(), new(mirrors.Mirror), nil), "needs galgo")
+	r.want(refusePoint(r.View(), new(mirrors.Mirror), nil), "is not galgo")
 	r.want(try(true), "has no consistent point")
 	r.want(strings.Contains(try(false), "--consistent"), "false")
 	r.advance(9, 1)
 	r.from.end.Stable, r.from.end.Hidden = 2, []source.Range{{From: 2, To: 4}}
 	r.publish(time.Second)
 	r.want(hiddenIn(r.View(), 1, 3, 12), "[{3 4} {9 12}]")
-	r.want(try(false), "add --consistent")
+	r.want(try(false), "leave out --partial-transactions")
 	r.want(try(true), "hides no copied record")
 	r.addTopic("s.new")
 	r.want(try(true), "older than the copy of s.new")
@@ -358,7 +360,7 @@ func TestALostPromotionThatMayHaveHadAPointWaitsForAnAdministrator(t *testing.T)
 	r.want(r.service.Delete(t.Context(), adminapi.MirrorDeletion{Name: "m", WithTopics: true}), "records of its own")
 	p := promotion{Service: r.service, mirror: r.mirror(), request: adminapi.PromoteRequest{Lost: true, Consistent: true}}
 	r.want(p.closeLost(t.Context()), "a recovery has taken the promotion")
-	p.request.Consistent = false
+	p.request.Consistent, p.request.PartialTransactions = false, true
 	r.want(p.closeLost(t.Context()), "<nil>")
 	r.want(p.Warnings, "may repeat work")
 }
@@ -382,43 +384,41 @@ func TestAStoppedTopicHoldsUpNoOther(t *testing.T) {
 }
 
 type scriptedCopier struct {
-	OptionalCopier
+	Copier
 	err error
 }
 
-func (c scriptedCopier) CatchUp(context.Context, *mirrors.Mirror, adminapi.MirrorSettings, adminapi.MirrorCredentials) error {
+func (c scriptedCopier) CatchUp(context.Context, *mirrors.Mirror, adminapi.MirrorSettings, adminapi.MirrorCredentials, source.Cluster) error {
 	return c.err
 }
 
-func TestAPointHasTheSchemasOfItsRecords(t *testing.T) {
+func TestAPointWaitsForItsPrerequisites(t *testing.T) {
 	for failure, want := range map[error]string{
 		nil:                "point true, stable 7, commits map[7:1], complete true",
-		errors.New("down"): "point false, stable 7, commits map[7:1], complete false",
+		errors.New("down"): "point false, stable 0, commits map[], complete false",
 	} {
 		r := newRig(t)
 		r.advance(7, 1)
-		c := coordinator{topicCopier: topicCopier{link: r.link(), configsDue: r.now.Add(time.Hour)}, findings: &findings{clock: clock.System{}}, schemas: newSchemaProgress()}
-		c.settings.Registry = "http://registry"
-		c.schemas.catchUp(t.Context(), c.link, nil)
+		c := coordinator{topicCopier: topicCopier{link: r.link(), configsDue: r.now.Add(time.Hour)}, findings: &findings{clock: clock.System{}}}
+		c.prerequisites = newPrerequisites(c.link)
+		c.prerequisites.copiers = []Copier{scriptedCopier{err: failure}}
 		read, err := readRound(t.Context(), &c.topicCopier, false)
 		r.want(err, "<nil>")
-		read.read = read.read.Add(time.Nanosecond) // The clock may be coarse.
-		r.want(c.hasTriedSchemas(read), "false")
-		for !c.hasTriedSchemas(read) {
-			c.schemas.catchUp(t.Context(), c.link, []OptionalCopier{scriptedCopier{err: failure}})
-		}
 		c.publish(t.Context(), read)
 		r.want(fmt.Sprint(r.state(), ", complete ", r.mirror().CompleteAt != 0), want)
 	}
 }
 
-func TestCompactionAfterTheCopyCostsNoPoint(t *testing.T) {
-	r := newRig(t)
-	l := &link{Options: &r.service.o, mirror: r.mirror(), source: r.from}
-	reached := &round{partitions: partitionsOf(r.View(), r.topic(rigTopic)), point: point{op: 1, ends: []mirrors.End{{Group: 1, Stable: 5}}}}
-	for _, r.from.end.Cleaned = range []uint64{5, 9} {
-		if err := reached.checkPoint(t.Context(), l); err != nil || reached.op == 0 {
-			t.Fatalf("with the source cleaned below %d, the round has lost its point: %v", r.from.end.Cleaned, err)
-		}
+func TestAMirrorFromTheLastReleaseLacksUntilItIsUpdated(t *testing.T) {
+	old := adminapi.MirrorSettings{Brokers: []string{"b"}}
+	m := &mirrors.Mirror{Name: "m", IsGalgo: true}
+	lacking := uncheckedOmissions(schema.LevelKnown, m, &old)
+	if len(lacking) != 2 || !lacking[0].Harmful || !lacking[1].Harmful {
+		t.Errorf("it lacks %+v", lacking)
+	}
+	paused, whole := old, old
+	paused.Paused, whole.Whole = true, true
+	if changesOnlyPace(old, old) || !changesOnlyPace(old, paused) || !changesOnlyPace(whole, old) || uncheckedOmissions(schema.LevelKnown, m, &whole) != nil {
+		t.Error("a pause needs the source, or an update without changes does not check the mirror once")
 	}
 }

@@ -29,8 +29,11 @@ type promotion struct {
 
 // Promote implements broker.Mirrors.
 func (s *Service) Promote(ctx context.Context, r adminapi.PromoteRequest) (adminapi.Promotion, error) {
-	if r.Consistent && !r.Lost {
-		return adminapi.Promotion{}, invalid("--consistent needs --lost; a promotion without --lost is always consistent")
+	switch {
+	case (r.Consistent || r.PartialTransactions) && !r.Lost:
+		return adminapi.Promotion{}, invalid("--consistent and --partial-transactions need --lost; a promotion without --lost is always consistent")
+	case r.Consistent && r.PartialTransactions:
+		return adminapi.Promotion{}, invalid("--consistent contradicts --partial-transactions; give one of them")
 	}
 	return s.attempts.run(ctx, string(encodeJSON(r)), func(ctx context.Context) (adminapi.Promotion, error) { return s.attempt(ctx, r) })
 }
@@ -65,6 +68,9 @@ func (s *Service) attempt(ctx context.Context, r adminapi.PromoteRequest) (admin
 
 func (p *promotion) isWhole() bool { return len(p.request.Topics) == 0 }
 
+// goesToPoint reports whether the promotion hides what was copied after the point.
+func (p *promotion) goesToPoint() bool { return p.request.Lost && !p.request.PartialTransactions }
+
 func (p *promotion) topics(view *metadata.View, phases ...mirrors.Phase) []*mirrors.Topic {
 	return topicsIn(view, p.mirror.ID, p.request.Topics, phases...)
 }
@@ -94,7 +100,7 @@ func (p *promotion) closeDrained(ctx context.Context) error {
 	}
 	p.Warnings = append(l.doubtsAbout(ctx, first.groups), l.doubtsAboutACLs(ctx, namesOf(first.topics))...)
 	// These can take long, and nothing slow may come between the last round and the close.
-	omissions, err := l.followOptional(ctx, l.OptionalCopiers(), p.request.DryRun)
+	omissions, err := l.followWith(ctx, l.Copiers(), p.request.DryRun)
 	if err != nil {
 		p.unlessForced("%s", textOf(err))
 	}
@@ -108,7 +114,7 @@ func (p *promotion) closeDrained(ctx context.Context) error {
 	}
 	unpublished, conflicts := p.o.Backend.View().DiffCommits(last.settled, last.commits, deniedOf(last.groups)...)
 	unpublishedQueues := last.diffQueues(p.o.Backend.View())
-	if err := p.checkOmissions(slices.Concat(last.omissions, omissionsOf(conflicts), last.queues.omissions(), last.ungrouped, omissions)); err != nil {
+	if err := p.checkOmissions(slices.Concat(last.omissions, omissionsOf(conflicts), last.queues.omissions(), last.ungrouped, omissions, uncheckedOmissions(p.o.Backend.View().Level(), p.mirror, &l.settings))); err != nil {
 		return err // before the operator stops any program
 	}
 	p.warnOfStops(p.o.Backend.View())
@@ -157,10 +163,10 @@ func (p *promotion) checkOmissions(omissions []adminapi.MirrorOmission) error {
 	if len(omissions) == 0 {
 		return nil
 	}
-	inconsistent := slices.IndexFunc(omissions, spoilsPoint)
-	o := omissions[max(inconsistent, 0)]
+	grave := slices.IndexFunc(omissions, func(o adminapi.MirrorOmission) bool { return isHarmful(o) || p.goesToPoint() && spoilsPoint(o) })
+	o := omissions[max(grave, 0)]
 	text := fmt.Sprintf("%s %q%s cannot be copied: %s", o.Kind, o.Name, andMore(len(omissions)-1), o.Reason)
-	if !p.request.Force && (!p.request.Lost || p.request.Consistent && inconsistent >= 0) {
+	if !p.request.Force && (!p.request.Lost || grave >= 0) {
 		return conflict("%s. galgo mirror status %s lists all; --force promotes without them", text, p.mirror.Name)
 	}
 	p.warn("%s", text)

@@ -6,13 +6,14 @@ import (
 	"strings"
 	"time"
 
+	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
 )
 
 // closeLost closes topics where their copies end or at the point, and says what may be missing (M14, M23).
 func (p *promotion) closeLost(ctx context.Context) error {
-	if view := p.o.Backend.View(); p.request.Consistent {
+	if view := p.o.Backend.View(); p.goesToPoint() {
 		p.o.awaitStats(ctx, partitionsOf(view, p.topics(view, mirrors.Following)...))
 	}
 	reports := p.reports(ctx, p.mirror.ID, reportStatus)
@@ -27,10 +28,10 @@ func (p *promotion) closeLost(ctx context.Context) error {
 	p.warnOfStops(view)
 	p.checkVerified(view)
 	switch refusal := refusePoint(view, m, following); {
-	case !p.request.Consistent:
+	case !p.goesToPoint():
 		p.warn("groups go on from their last copied commits, so they may repeat work, also if they use transactions; the last transactions may be here in part")
 		if refusal == nil && p.request.DryRun {
-			p.warn("add --consistent to go back to the point of %s instead, at which transactions are whole and agree with the commits", timeOf(m.PointAt).Format(time.RFC3339))
+			p.warn("leave out --partial-transactions to go back to the point of %s instead, at which transactions are whole and agree with the commits", timeOf(m.PointAt).Format(time.RFC3339))
 		}
 	case refusal != nil:
 		return refusal
@@ -45,7 +46,7 @@ func (p *promotion) closeLost(ctx context.Context) error {
 	if err := p.checkOmissions(statusOf(view, m, reports).Omissions); err != nil || p.request.DryRun {
 		return err
 	}
-	change := mirrors.Close{Version: m.Version, Lost: true, Whole: p.isWhole(), AtPoint: p.request.Consistent}
+	change := mirrors.Close{Version: m.Version, Lost: true, Whole: p.isWhole(), AtPoint: p.goesToPoint()}
 	for _, t := range following {
 		change.Topics = append(change.Topics, mirrors.Closed{Topic: t.Ref()})
 	}
@@ -74,7 +75,8 @@ func (p *promotion) warnOfLoss(view *metadata.View, following []*mirrors.Topic, 
 	}
 	if at := timeOf(p.mirror.CompleteAt); len(incomplete) < len(following) {
 		what := "records and commits"
-		if settingsOf(p.mirror).Registry != "" {
+		settings := settingsOf(p.mirror)
+		if settings.Registry != "" || p.mirror.IsGalgo && settings.Carries(adminapi.MirrorSchemas) {
 			what = "records, commits and schemas"
 		}
 		p.warn("%s that the source took after %s may be missing", what, at.Format(time.RFC3339))

@@ -25,7 +25,7 @@ func (p *promotion) awaitOpen(ctx context.Context) error {
 		if local, exists := view.TopicOfMirror(t); exists && view.IsRetentionPaused(local) {
 			paused = append(paused, t.Name)
 		}
-		if p.request.Consistent && t.Lost && !t.AtPoint && t.Gone != mirrors.Deleted {
+		if p.goesToPoint() && t.Lost && !t.AtPoint && t.Gone != mirrors.Deleted {
 			uncut = append(uncut, t.Name)
 		}
 		if t.Lost && t.EndSum != 0 {
@@ -38,7 +38,7 @@ func (p *promotion) awaitOpen(ctx context.Context) error {
 		p.warn("retention is paused for %s, because it would delete records that the source had kept; galgo restore resume-retention ends that", listOf(paused))
 	}
 	if len(uncut) > 0 {
-		p.warn("%s had been opened without --consistent, so programs may repeat work there", listOf(uncut))
+		p.warn("%s had been opened with partial transactions, so programs may repeat work there", listOf(uncut))
 	}
 	if p.Done = true; p.request.Lost {
 		return nil

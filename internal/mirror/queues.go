@@ -11,6 +11,7 @@ import (
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/mirror/source"
 	"galgo/internal/partition"
 	"galgo/internal/partition/queue"
@@ -24,10 +25,18 @@ const (
 	roundPerQueueByte = time.Microsecond
 )
 
-var errQueueCut = fmt.Errorf("its delayed, waiting and dead jobs take more than %d bytes in a partition, so the finished jobs after those would run again; "+
-	"let workers catch up at the source, or discard dead letters there", queue.SnapshotMax)
+const queueCut = "its delayed, waiting and dead jobs take more than %d bytes in %v, so the finished jobs after those would run again; " +
+	"let workers catch up at the source, or discard dead letters there"
 
-// roundQueues is the part of a round that has the queues and share groups. They are read before the commits, whose op decides which transactions the point has (M26).
+// snapshotLimit is the size that all nodes of this cluster can store.
+func snapshotLimit(view *metadata.View) int {
+	if view.Level().Has(schema.WholeCopies) {
+		return queue.SnapshotMax
+	}
+	return queue.SnapshotUsual
+}
+
+// roundQueues is the part of a round that has the queues and share groups. They are read before the commits, whose op decides which transactions the point has (M10).
 type roundQueues struct {
 	read []source.Queue
 	err  error
@@ -58,18 +67,21 @@ func (r *round) readQueues(ctx context.Context, l *link, view *metadata.View) {
 			r.queues.copied[p.here.Group] = end
 		}
 	}
-	r.queues.read, r.queues.err = l.source.Queues(ctx, slices.Compact(known), namesOf(r.settled))
+	r.queues.read, r.queues.err = l.source.Queues(ctx, slices.Compact(known), namesOf(r.settled), snapshotLimit(view))
 }
 
 // translateQueues takes the indexes in r.partitions of each settled topic.
 func (r *round) translateQueues(view *metadata.View, indexes map[string][]int) {
 	qs := &r.queues
 	for _, q := range qs.read {
-		lacks := q.Lacks
+		lacks, repeatsJobs := q.Lacks, q.Denied && len(q.Topics) == 0
+		if lacks != nil && !q.Denied { // The next round may read it.
+			r.markIncomplete()
+		}
 		for _, t := range q.Topics {
 			invalid := checkDefinition(&q, &t)
 			if invalid != nil {
-				lacks = invalid
+				lacks, repeatsJobs = invalid, true
 				continue
 			}
 			for _, p := range t.Partitions {
@@ -84,7 +96,7 @@ func (r *round) translateQueues(view *metadata.View, indexes map[string][]int) {
 				case p.Unknown && of.native(watermark) > 0:
 					lacks, state = fmt.Errorf(unknownStart, of), cmp.Or(storedState(view, of.here, q.Name), state)
 				case s.Cut:
-					lacks = errQueueCut
+					lacks, repeatsJobs = fmt.Errorf(queueCut, snapshotLimit(view), of), true
 				}
 				if q.HasMembers || s.HasLeases() {
 					qs.working = append(qs.working, q.Name)
@@ -95,7 +107,7 @@ func (r *round) translateQueues(view *metadata.View, indexes map[string][]int) {
 		}
 		if lacks != nil {
 			qs.unread = append(qs.unread, q.Name)
-			qs.lacking = append(qs.lacking, adminapi.MirrorOmission{Kind: omittedQueue, Name: q.Name, Reason: textOf(lacks)})
+			qs.lacking = append(qs.lacking, adminapi.MirrorOmission{Kind: omittedQueue, Name: q.Name, Reason: textOf(lacks), Harmful: repeatsJobs})
 		}
 	}
 	qs.read, qs.working = nil, slices.Compact(qs.working)
@@ -164,7 +176,7 @@ func (r *round) nextQueues(view *metadata.View, m *mirrors.Mirror) mirrors.Chang
 func (qs *roundQueues) omissions() []adminapi.MirrorOmission {
 	all := slices.Clone(qs.lacking)
 	for _, c := range qs.conflicts {
-		all = append(all, adminapi.MirrorOmission{Kind: omittedQueue, Name: c.Name, Reason: textOf(c.Err)})
+		all = append(all, adminapi.MirrorOmission{Kind: omittedQueue, Name: c.Name, Reason: textOf(c.Err), Harmful: true})
 	}
 	return all
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/api/adminapi"
 	"galgo/internal/backend"
 	"galgo/internal/backup"
 	"galgo/internal/cluster/peer"
@@ -35,14 +34,6 @@ type Sealer interface {
 	Open(sealed string) (plain []byte, outdated bool, err error)
 }
 
-// OptionalCopier copies something that follows only on request. It does nothing unless its setting is on. Its first call reads all of
-// the source, and later ones may find a change only after some time. One task uses it.
-type OptionalCopier interface {
-	Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, from source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error)
-	// CatchUp copies what the records that the source has now need in order to be read.
-	CatchUp(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials) error
-}
-
 // Peers are the other nodes. The zero value is that of a single node.
 type Peers struct {
 	Self   membership.NodeID
@@ -55,15 +46,15 @@ type Offers struct{ SCRAM, Registry bool }
 
 // Options holds the dependencies of a Service.
 type Options struct {
-	Backend         backend.Backend
-	Cold            partition.ColdSource // may be nil
-	Local           importer.Local
-	Peers           Peers
-	Open            func(source.Config) (source.Cluster, error)
-	Sealer          Sealer
-	OptionalCopiers func() []OptionalCopier // returns new ones
-	Defaults        metadata.Defaults
-	BatchMax        int
+	Backend  backend.Backend
+	Cold     partition.ColdSource // may be nil
+	Local    importer.Local
+	Peers    Peers
+	Open     func(source.Config) (source.Cluster, error)
+	Sealer   Sealer
+	Copiers  func() []Copier // returns new ones
+	Defaults metadata.Defaults
+	BatchMax int
 	// Offers says what applications find on this node after they have moved here.
 	Offers func() Offers
 

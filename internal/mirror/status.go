@@ -62,6 +62,7 @@ func statusOf(view *metadata.View, m *mirrors.Mirror, reports []report) adminapi
 	for t := range view.Mirrors().Topics(m.ID) {
 		status.Topics = append(status.Topics, topicStatus(view, t, reports))
 	}
+	status.Omissions = uncheckedOmissions(view.Level(), m, &status.Settings)
 	for _, r := range reports {
 		status.FetchedBytes, status.BytesPerSecond = status.FetchedBytes+r.Fetched, status.BytesPerSecond+r.Rate
 		status.Throttled = status.Throttled || r.Throttled
@@ -122,7 +123,7 @@ func mostImportant(omissions []adminapi.MirrorOmission) []adminapi.MirrorOmissio
 		switch {
 		case spoilsPoint(o):
 			return 0
-		case o.Misread:
+		case o.Harmful || o.Misread:
 			return 1
 		case o.Kind != omittedConfig:
 			return 2
@@ -130,6 +131,7 @@ func mostImportant(omissions []adminapi.MirrorOmission) []adminapi.MirrorOmissio
 		return 3
 	}
 	ranked := slices.SortedStableFunc(slices.Values(omissions), func(a, b adminapi.MirrorOmission) int { return rank(a) - rank(b) })
+	ranked = slices.CompactFunc(ranked, func(a, b adminapi.MirrorOmission) bool { return a == b && a.Harmful }) // Each topic may repeat one about its source.
 	return ranked[:min(len(ranked), omissionsMax)]
 }
 

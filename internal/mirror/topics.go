@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"galgo"
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
@@ -25,12 +26,14 @@ const (
 
 // The kinds of omissions.
 const (
-	omittedTopic   = "topic"
-	omittedConfig  = "config"
-	omittedGroup   = "group"
-	omittedQueue   = "queue"
-	omittedOffsets = "offsets"
-	omittedSchema  = "schema"
+	omittedTopic      = "topic"
+	omittedConfig     = "config"
+	omittedGroup      = "group"
+	omittedQueue      = "queue"
+	omittedOffsets    = "offsets"
+	omittedSchema     = "schema"
+	omittedACL        = "acl"
+	omittedProtection = "protection"
 )
 
 // topicCopier makes topics, partitions and configs follow. One task uses it.
@@ -197,6 +200,7 @@ func (l *link) plan(ctx context.Context, view *metadata.View, topics []*source.T
 		if p.err != nil {
 			continue
 		}
+		p.omissions = l.checkProtection(&p.wanted)
 		change, omitted, err := view.PlanMirroredTopic(l.mirror.ID, p.wanted, l.Defaults)
 		for _, reason := range omitted {
 			p.omissions = append(p.omissions, adminapi.MirrorOmission{Kind: omittedConfig, Name: p.topic.Name, Reason: reason})
@@ -205,4 +209,16 @@ func (l *link) plan(ctx context.Context, view *metadata.View, topics []*source.T
 		p.refuse(err)
 	}
 	return plans, nil
+}
+
+// checkProtection removes the protection that is not to follow, and reports one that is unknown.
+func (l *link) checkProtection(t *metadata.SourceTopic) []adminapi.MirrorOmission {
+	switch {
+	case slices.Contains(l.settings.Without, adminapi.MirrorProtected):
+		delete(t.Configs, galgo.OptionProtected)
+	case l.mirror.IsGalgo && l.settings.Whole && t.Configs[galgo.OptionProtected] == "":
+		const reason = "the source runs release 0.5.0, which does not tell which topics are protected; upgrade it, or give --without protected"
+		return []adminapi.MirrorOmission{{Kind: omittedProtection, Name: "*", Reason: reason, Harmful: true}}
+	}
+	return nil
 }

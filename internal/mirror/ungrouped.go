@@ -9,17 +9,6 @@ import (
 	"galgo/internal/mirror/source"
 )
 
-// omissionsOfEnds returns what a galgo source says of its topics, and the mirror does not copy.
-func (l *link) omissionsOfEnds(partitions []source.Partition, ends []source.End) []adminapi.MirrorOmission {
-	omissions := omissionsOfUngrouped(partitions, ends)
-	if l.settings.Registry == "" && slices.ContainsFunc(ends, func(e source.End) bool { return e.HasSchema }) {
-		reason := fmt.Sprintf("the source's registry has schemas that the records may need, and new ones here could get their ids; "+
-			"run galgo mirror update %s --schemas-from URL, with the flags of its login again", l.mirror.Name)
-		omissions = append(omissions, adminapi.MirrorOmission{Kind: omittedSchema, Name: "*", Reason: reason})
-	}
-	return omissions
-}
-
 // omissionsOfUngrouped names the topics in which a galgo source has offsets of consumers without a group. Only the logs of its
 // partitions have those, so no round can read them with the commits.
 func omissionsOfUngrouped(partitions []source.Partition, ends []source.End) (omissions []adminapi.MirrorOmission) {

@@ -100,7 +100,7 @@ func TestAnUnverifiedCopyIsNotPromotedSilently(t *testing.T) {
 	p := promotion{Service: r.service, mirror: r.mirror()}
 	p.checkCopies(t.Context(), new(round), new(round))
 	r.want(p.Waits, "compares the keys of s.keys")
-	lost := adminapi.PromoteRequest{MirrorTopics: adminapi.MirrorTopics{Name: "m"}, Lost: true, DryRun: true}
+	lost := adminapi.PromoteRequest{MirrorTopics: adminapi.MirrorTopics{Name: "m"}, Lost: true, PartialTransactions: true, DryRun: true}
 	r.want(fmt.Sprint(r.service.Promote(t.Context(), lost)), "deleted keys may have stayed")
 }
 
@@ -114,7 +114,7 @@ func TestAnUnreadableBatchErasesNoLossOrDoubt(t *testing.T) {
 		want := stopsOf(r.View(), r.topic("s.keys"))
 		r.change(mirrors.PutStops{Stops: []mirrors.Stop{{Group: 2, Reason: mirrors.Unreadable, Offset: 3}}})
 		r.want(topicStatus(r.View(), r.topic("s.keys"), nil).State, "stopped")
-		r.want(fmt.Sprint(r.service.Promote(t.Context(), adminapi.PromoteRequest{MirrorTopics: adminapi.MirrorTopics{Name: "m"}, Lost: true, DryRun: true})), warning)
+		r.want(fmt.Sprint(r.service.Promote(t.Context(), adminapi.PromoteRequest{MirrorTopics: adminapi.MirrorTopics{Name: "m"}, Lost: true, PartialTransactions: true, DryRun: true})), warning)
 		_, err := r.service.Accept(t.Context(), adminapi.MirrorTopics{Name: "m"})
 		r.want(err, "<nil>")
 		r.change(mirrors.PutStops{Stops: []mirrors.Stop{{Group: 2}}}) // Another administrator has done the same.

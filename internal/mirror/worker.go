@@ -62,12 +62,13 @@ func (w *worker) follow(ctx context.Context, m *mirrors.Mirror) {
 	}
 	tasks := []func(context.Context){l.reseal}
 	if !l.settings.Paused {
+		needed := newPrerequisites(l)
 		im := importer.New(importer.Options{
 			Mirror: m, Source: l.source, Rate: l.settings.Rate, BatchMax: w.BatchMax, Local: w.Local, View: w.Backend.View,
-			Stop: w.recordStops, Count: w.findings.count, Clock: w.Clock, Random: w.Random,
+			AwaitPrerequisites: needed.await, Stop: w.recordStops, Count: w.findings.count, Clock: w.Clock, Random: w.Random,
 		})
 		w.importer.Store(im)
-		tasks = append(tasks, im.Run, func(ctx context.Context) { w.coordinate(ctx, l) })
+		tasks = append(tasks, im.Run, func(ctx context.Context) { w.coordinate(ctx, l, needed) })
 	}
 	w.while(ctx, unchanged, tasks...)
 }
@@ -84,31 +85,26 @@ func (w *worker) recordStops(ctx context.Context, stops []mirrors.Stop) error {
 }
 
 // coordinate does the work of the metadata primary whenever this node is that.
-func (w *worker) coordinate(ctx context.Context, l *link) {
+func (w *worker) coordinate(ctx context.Context, l *link, needed *prerequisites) {
 	for again := true; again; again = clock.Sleep(ctx, w.Clock, lookInterval) {
 		if w.leadsMetadata() {
-			c := &coordinator{topicCopier: topicCopier{link: l}, service: w.service, findings: w.findings, schemas: newSchemaProgress()}
-			w.while(ctx, w.leadsMetadata, c.run, func(ctx context.Context) { w.verifyCopies(ctx, l) }, func(ctx context.Context) { w.watchSlowly(ctx, l, c.schemas) })
+			c := &coordinator{topicCopier: topicCopier{link: l}, service: w.service, findings: w.findings, prerequisites: needed}
+			w.while(ctx, w.leadsMetadata, c.run, func(ctx context.Context) { w.verifyCopies(ctx, l) }, func(ctx context.Context) { w.watchSlowly(ctx, l, needed) })
 			w.findings.clear()
 		}
 	}
 }
 
-func (w *worker) watchSlowly(ctx context.Context, l *link, schemas *schemaProgress) {
-	copiers := w.OptionalCopiers()
-	for ctx.Err() == nil {
+func (w *worker) watchSlowly(ctx context.Context, l *link, needed *prerequisites) {
+	for again := true; again; again = clock.Sleep(ctx, w.Clock, slowInterval) {
 		if m, exists := w.mirror(); exists && !m.Promoted {
-			omissions, err := l.followOptional(ctx, copiers, false)
-			w.findings.post(jobOptional, omissions, err)
+			omissions, err := needed.follow(ctx)
+			w.findings.post(jobPrerequisites, omissions, err)
 		} else {
-			w.findings.post(jobOptional, nil, nil)
+			w.findings.post(jobPrerequisites, nil, nil)
 		}
 		if stray, err := l.findStray(ctx, topicsIn(w.Backend.View(), w.id, nil, mirrors.Open)); err == nil { // The source may be shut down.
 			w.findings.postStray(stray)
-		}
-		next := w.Clock.Now().Add(slowInterval)
-		for w.Clock.Wait(ctx, schemas.wanted, next); ctx.Err() == nil && w.Clock.Now().Before(next); w.Clock.Wait(ctx, schemas.wanted, next) {
-			schemas.catchUp(ctx, l, copiers)
 		}
 	}
 }

@@ -20,8 +20,8 @@ func newMirrors(n *Node) *mirror.Service {
 		Defaults: metadata.Defaults{
 			MinReplicas: n.cfg.Cluster.ReplicasFloor(), Unsynced: n.cfg.Partition.Durability == config.DurabilityMemory, CheckConfig: topics.CheckConfig,
 		},
-		OptionalCopiers: func() []mirror.OptionalCopier {
-			return []mirror.OptionalCopier{acls.New(n.broker, n.backend), schemasync.New(n.broker)}
+		Copiers: func() []mirror.Copier {
+			return []mirror.Copier{acls.New(n.broker, n.backend), schemasync.New(n.broker)}
 		},
 		Offers: func() mirror.Offers {
 			return mirror.Offers{SCRAM: n.resolved().SCRAM, Registry: n.announced.Load() && n.bound.Schemas != ""}

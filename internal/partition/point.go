@@ -6,7 +6,7 @@ import (
 	"galgo/internal/storage/segment"
 )
 
-// Point is what a mirror needs to take its copy back to the transactions that one op of the metadata had committed (M19).
+// Point is what a mirror needs to take its copy back to the transactions that one op of the metadata had committed (M10).
 type Point struct {
 	End     uint64
 	Cleaned uint64 // no pass that has removed a message has read beyond this offset

@@ -116,6 +116,7 @@ type Coverage struct {
 	TierOutages, TierThousandsRead                               int
 
 	MirrorCopied, MirrorVerified                     int // records
+	MirrorSchemas, MirrorDenials                     int // copied records that need some
 	MirrorAborted, MirrorHoles, MirrorSkipped        int // records that were not copied: aborted; compacted; deleted
 	MirrorCommits, MirrorTrims, MirrorDropped        int // the last: truncations of copies that follow
 	MirrorTruncated, MirrorExpired, MirrorTombstones int // stops

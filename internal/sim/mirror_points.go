@@ -87,14 +87,14 @@ func (c *mirrorCheck) checkPointOf(g *groupModel, end *mirrors.End) {
 		if x := e.batch.transaction; x != nil && x.commit != nil {
 			if input, _ := c.endInPoint(x.commit.in); input != nil {
 				if o, ok := commitIn(c.view(), input, x.commit.group); in != (ok && serialOf(o.Text) >= x.commit.serial) {
-					c.fail("M19, M20", "that the point has offset %d of %v is %t, but its commit is %d, and the copied one %q", e.offset, p, in, x.commit.serial, o.Text)
+					c.fail("M10, M20", "that the point has offset %d of %v is %t, but its commit is %d, and the copied one %q", e.offset, p, in, x.commit.serial, o.Text)
 				}
 			}
 		}
 		switch {
 		case !in:
 		case p.topic.name == repartitionTopic && e.offset >= uint64(read.Next) && !g.copy.has(e):
-			c.fail("M22", "the point lacks offset %d of %v, where its commit is %d", e.offset, p, read.Next)
+			c.fail("M10", "the point lacks offset %d of %v, where its commit is %d", e.offset, p, read.Next)
 		case p.topic.name == tableTopic && !seen[e.message.keys[0]]:
 			if seen[e.message.keys[0]] = true; !e.message.isTombstone(0) && (!g.copy.has(e) || !g.has(g.head(), e.offset)) {
 				c.fail("M21", "the point lacks offset %d of %v, which is the last of its key", e.offset, p)

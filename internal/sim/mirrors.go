@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"galgo/internal/mirror"
+	"galgo/internal/mirror/acls"
+	"galgo/internal/mirror/schemasync"
 	"galgo/internal/mirror/source"
 	"galgo/internal/sys/clock"
 )
@@ -54,8 +56,10 @@ func (n *node) newMirrors(rng *rand.Rand) *mirror.Service {
 	c := mirrorClock{n.tasks}
 	o := mirror.Options{
 		Backend: n.backend, Local: n.engine, Cold: n.cold, BatchMax: 1 << 20, Clock: c, Random: rng.Uint64, Log: slog.New(traceHandler{slog.DiscardHandler, n}),
-		Open:            func(source.Config) (source.Cluster, error) { return sourceClient{n.w.mirrors.source, c}, nil },
-		OptionalCopiers: func() []mirror.OptionalCopier { return nil },
+		Open: func(source.Config) (source.Cluster, error) { return sourceClient{n.w.mirrors.source, c}, nil },
+		Copiers: func() []mirror.Copier {
+			return []mirror.Copier{acls.New(n.broker, n.backend), schemasync.New(n.broker)}
+		},
 	}
 	if n.cluster != nil {
 		o.Peers = n.cluster.MirrorPeers()

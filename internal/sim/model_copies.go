@@ -175,6 +175,7 @@ func (c *mirrorCheck) learnRecords(g *groupModel, p *vsr.Prepare) error {
 		switch m := to.recordAt(e.offset); {
 		case m != nil:
 			c.w.cover.MirrorCopied++
+			c.checkPrerequisites(to.of, e)
 			g.sends = append(g.sends, storedSend{op: p.Op, base: e.offset, time: m.ServerTimestamp, taken: min(c.w.now, int64(m.ServerTimestamp)-epoch), send: e.message})
 		case e.compacted:
 			c.w.cover.MirrorHoles++

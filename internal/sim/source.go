@@ -27,6 +27,7 @@ type sourceCluster struct {
 	programs []*sourceProgram
 	commits  []*sourceCommit // by serial
 	messages uint64
+	has      prerequisites
 
 	stale      source.Description
 	staleUntil int64
@@ -137,8 +138,9 @@ func (s *sourceCluster) write(p *sourcePartition, x *sourceTransaction) (last *s
 		}
 	}
 	age := pick(s.rng, 0, 0, 0, 3600*second)
+	s.addPrerequisite()
 	s.w.logf("the source writes %d records to %v at offset %d", len(messages), p, p.end())
-	return p.add(sourceBatch{at: s.now(), time: (epoch + s.w.now - age) / millisecond, transaction: x}, messages...)
+	return p.add(sourceBatch{at: s.now(), time: (epoch + s.w.now - age) / millisecond, transaction: x, needs: s.has}, messages...)
 }
 
 // process takes one step of a program. The commit of a transaction and its marker become visible in either order.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"galgo"
 	"galgo/internal/mirror/source"
 	"galgo/internal/sys/clock"
 )
@@ -71,7 +72,11 @@ func (c sourceClient) Describe(ctx context.Context, _ []string) (source.Descript
 func (c sourceClient) Configs(ctx context.Context, topics []string) ([]source.Configs, error) {
 	return askSourceForEach(ctx, c, topics, func(name string) source.Configs {
 		if t := c.topics[name]; t != nil {
-			return source.Configs{Values: t.configs(), Set: slices.Sorted(maps.Keys(t.configs()))}
+			values := t.configs()
+			if c.isGalgo {
+				values[galgo.OptionProtected] = "false"
+			}
+			return source.Configs{Values: values, Set: slices.Sorted(maps.Keys(values))}
 		}
 		return source.Configs{Err: errSourceTopic}
 	})
@@ -102,7 +107,7 @@ func (c sourceClient) Groups(ctx context.Context, q source.GroupQuery) ([]source
 	return askSourceForEach(ctx, c, c.programs, func(program *sourceProgram) source.Group { return c.groupOf(program, q) })
 }
 
-func (c sourceClient) Queues(context.Context, []string, []string) ([]source.Queue, error) {
+func (c sourceClient) Queues(context.Context, []string, []string, int) ([]source.Queue, error) {
 	return nil, nil
 }
 

@@ -80,6 +80,7 @@ type sourceBatch struct {
 	at          int64
 	time        int64 // of its records, in ms
 	transaction *sourceTransaction
+	needs       prerequisites
 }
 
 // sourceTransaction writes to one partition.

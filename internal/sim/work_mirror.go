@@ -10,6 +10,7 @@ import (
 	"galgo"
 	"galgo/internal/api/adminapi"
 	"galgo/internal/broker"
+	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/sys/clock"
@@ -68,7 +69,8 @@ func (a *mirrorAdmin) act(ctx context.Context) {
 	}
 	if _, exists := a.w.model.metadata.View().Mirrors().Named(mirrorName); !exists {
 		if a.finished = a.caughtUp; !a.finished {
-			plan, err := a.node.parts.Mirrors.Create(ctx, schema.Actor{}, a.request(false))
+			root, _ := a.w.model.metadata.View().User(galgo.NumericID(metadata.RootUser))
+			plan, err := a.node.parts.Mirrors.Create(ctx, root.Actor(), a.request(false))
 			a.note("create", plan, err)
 		}
 		return
@@ -187,7 +189,7 @@ func (a *mirrorAdmin) promoteEarly(ctx context.Context) {
 func (a *mirrorAdmin) promote(ctx context.Context, r adminapi.PromoteRequest) {
 	a.attempt = promotionAttempt{a.source.now(), r.Force, r.Topics}
 	defer func() { a.attempt = promotionAttempt{} }()
-	r.Consistent = r.Lost && a.source.isGalgo && !oneIn(a.rng, 4)
+	r.PartialTransactions = r.Lost && (!a.source.isGalgo || oneIn(a.rng, 4))
 	result, err := a.node.parts.Mirrors.Promote(ctx, r)
 	a.note(fmt.Sprintf("promote %+v", r), result, err)
 	if a.source.now()-a.attempt.began > 15*second { // The attempt may still run, and must not be taken for the next one.

@@ -130,7 +130,7 @@ var table = map[string]row{
 	"internal/mirror": {internal: own(". api/adminapi api/permission api/topicname backend backup broker/... cluster/peer message/compression message/payload metadata/... mirror/compare mirror/importer mirror/source partition partition/queue protocol/kafka/records sys/clock vsr/membership"),
 		why: "it knows the source only through an interface, and so runs unchanged in the simulator"},
 	"internal/mirror/source": {internal: own("api/adminapi api/topicname metadata/queues metadata/schema partition/queue"), why: "it is the contract between a mirror and its source, and has queues in their own types"},
-	"internal/mirror/kafkasource": {internal: own("metadata/queues metadata/schema mirror/source partition/queue protocol/kafka/gaps"), external: []string{franz, xsync, "golang.org/x/oauth2"},
+	"internal/mirror/kafkasource": {internal: own("api/adminapi metadata/queues metadata/schema mirror/source partition/queue protocol/kafka/gaps"), external: []string{franz, xsync, "golang.org/x/oauth2"},
 		why: "it hides Kafka's client library"},
 	"internal/cli/clientprops": {internal: own("api/adminapi"), why: "it hides the libraries for Java's key stores",
 		external: []string{"github.com/pavlo-v-chernykh/keystore-go/v4", "github.com/youmark/pkcs8", "software.sslmate.com/src/go-pkcs12", "golang.org/x/text"}},

@@ -96,7 +96,7 @@ func (p *programRun) deleteAtSource(source *kafkaClient) {
 	p.checkCopy("recreated", recreated)
 	_, err = p.galgo.admin.DeleteTopic(p.ctx, "recreated")
 	p.check(err)
-	p.mirror("promote", "--topics", "deleted", "--lost", "--yes")
+	p.mirror("promote", "--topics", "deleted", "--lost", "--partial-transactions", "--yes")
 	p.awaitComplete()
 	p.checkCopy("recreated", source.records("recreated"))
 	p.checkCopy("deleted", deleted)

@@ -62,7 +62,7 @@ func runMirrorOfIdleLoss(p *programRun) {
 	want := s.readSource()
 	p.awaitComplete()
 	source.end()
-	p.mirror("promote", "--lost", "--yes")
+	p.mirror("promote", "--lost", "--partial-transactions", "--yes")
 	s.checkCopies(want)
 	s.goOn()
 }
@@ -86,8 +86,8 @@ func runMirrorOfBusyLoss(p *programRun) {
 	}
 	s.lostAt = time.Now()
 	s.completeAt = p.awaitMirror("the mirror misses its source", func(m client.Mirror) bool { return m.State == client.MirrorWaiting }).CompleteAt
-	output := p.mirror("promote", "--lost", "--dry-run") + p.mirror("promote", "--lost", "--consistent", "--yes")
-	for _, want := range []string{"add --consistent", "took after " + s.completeAt.Format(time.RFC3339), " copied offsets of "} {
+	output := p.mirror("promote", "--lost", "--partial-transactions", "--dry-run") + p.mirror("promote", "--lost", "--yes")
+	for _, want := range []string{"leave out --partial-transactions", "took after " + s.completeAt.Format(time.RFC3339), " copied offsets of "} {
 		if !strings.Contains(output, want) {
 			p.failf("promote has not printed %q:\n%s", want, output)
 		}

@@ -1,6 +1,7 @@
 package adminapi
 
 import (
+	"slices"
 	"time"
 
 	"galgo/internal/api/permission"
@@ -59,6 +60,15 @@ const (
 	MirrorPaused    = "paused"
 	MirrorPromoting = "promoting"
 	MirrorPromoted  = "promoted"
+)
+
+// The values of MirrorSettings.Without.
+//
+//client:copy
+const (
+	MirrorSchemas   = "schemas"
+	MirrorDenials   = "denials"
+	MirrorProtected = "protected"
 )
 
 // NamedMirror is a request about one mirror.
@@ -124,12 +134,22 @@ type MirrorSettings struct {
 	Exclude []string `json:"exclude,omitempty"`
 	// Rate limits the bytes per second that each node fetches. 0 means no limit.
 	Rate uint64 `json:"rate,omitempty"`
-	ACLs bool   `json:"acls,omitempty"`
-	// Registry is the URL of the schema registry to follow, if any, or those of its nodes with commas.
+	// ACLs copies all ACLs, and not only the denials.
+	ACLs bool `json:"acls,omitempty"`
+	// Registry is the URL of the schema registry to follow, or those of its nodes with commas. A galgo source needs none.
 	Registry string `json:"registry,omitempty"`
+	// Without names what the copies may lack: MirrorSchemas, MirrorDenials or MirrorProtected.
+	Without []string `json:"without,omitempty"`
+	// Whole means that all else follows. The server sets it when it has checked that, so it is false only in a mirror from 0.5.0.
+	Whole bool `json:"whole,omitempty"`
 	// LocalRetention, unless it is empty, is the topic option local_retention of each copy that is not compacted.
 	LocalRetention string `json:"local_retention,omitempty"`
 	Paused         bool   `json:"paused,omitempty"`
+}
+
+// Carries reports whether the mirror copies something that MirrorSettings.Without can name.
+func (s *MirrorSettings) Carries(part string) bool {
+	return s.Whole && !slices.Contains(s.Without, part)
 }
 
 // MirrorRequest creates a mirror, or replaces its settings.
@@ -173,11 +193,13 @@ type PlannedMirrorTopic struct {
 //
 //client:copy
 type MirrorOmission struct {
-	Kind   string `json:"kind"` // topic, config, group, offsets, queue, acl or schema
+	Kind   string `json:"kind"` // topic, config, group, offsets, queue, acl, schema or protection
 	Name   string `json:"name"`
 	Reason string `json:"reason"`
 	// Misread means that another schema here, or a read-only subject, keeps a schema out, so its records are decoded wrongly or not at all.
 	Misread bool `json:"misread,omitempty"`
+	// Harmful means that without it records may be misread, shown to a user who is denied them or unprotected, or that finished jobs run again.
+	Harmful bool `json:"harmful,omitempty"`
 }
 
 // Mirror is the status of a mirror.
@@ -193,7 +215,7 @@ type Mirror struct {
 	State string `json:"state"`
 	// CompleteAt is a time at which the source had no record and no commit in the mirrored topics that is missing here.
 	CompleteAt time.Time `json:"complete_at,omitzero"`
-	// ConsistentAt is the time of the point for PromoteRequest.Consistent, if there is one.
+	// ConsistentAt is the time of the point to which PromoteRequest.Lost goes back, if there is one.
 	ConsistentAt time.Time `json:"consistent_at,omitzero"`
 	// LacksPoint means that the source is galgo and the copy has been complete, but that it has no such point.
 	LacksPoint bool            `json:"lacks_point,omitempty"`
@@ -283,9 +305,12 @@ type MirrorTopics struct {
 //client:copy
 type PromoteRequest struct {
 	MirrorTopics
-	// Lost does not ask the source, and accepts that records and commits may be missing.
+	// Lost does not ask the source, and accepts that records and commits may be missing. It hides what was copied after the
+	// last point at which transactions and commits agree, which only a galgo source has.
 	Lost bool `json:"lost,omitempty"`
-	// Consistent, with Lost, hides what was copied after the last point at which transactions and commits agree. The source must be galgo.
+	// PartialTransactions, with Lost, hides nothing, and needs no point.
+	PartialTransactions bool `json:"partial_transactions,omitempty"`
+	// Consistent is the opposite, and the default.
 	Consistent bool `json:"consistent,omitempty"`
 	// Force accepts omissions, and groups that still have members at the source.
 	Force  bool `json:"force,omitempty"`

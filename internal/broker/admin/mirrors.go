@@ -98,7 +98,7 @@ func (c Caller) promoteMirror(r adminapi.PromoteRequest) (adminapi.Promotion, er
 		return m.Promote(ctx, r)
 	})
 	if err != nil || !r.DryRun && (p.Done || closed) {
-		c.auditMirror("promote mirror", r.MirrorTopics, err, slog.Bool("lost", r.Lost), slog.Bool("consistent", r.Consistent), slog.Bool("force", r.Force), slog.Bool("dry_run", r.DryRun))
+		c.auditMirror("promote mirror", r.MirrorTopics, err, slog.Bool("lost", r.Lost), slog.Bool("consistent", r.Lost && !r.PartialTransactions), slog.Bool("force", r.Force), slog.Bool("dry_run", r.DryRun))
 	}
 	p.Topics = orEmpty(p.Topics)
 	return p, err

@@ -70,6 +70,15 @@ func versionRowOf(e schemas.Entry) adminapi.SchemaVersion {
 	return row
 }
 
+// textRowOf leaves out the imports.
+func textRowOf(e schemas.Entry) *adminapi.Schema {
+	row := &adminapi.Schema{SchemaVersion: versionRowOf(e), Text: e.Schema.Text}
+	for _, r := range e.Schema.References {
+		row.References = append(row.References, adminapi.SchemaReference(r))
+	}
+	return row
+}
+
 // schemaRowOf returns nil for a zero entry.
 func (c Caller) schemaRowOf(registry *schemas.Caller, e schemas.Entry) (*adminapi.Schema, error) {
 	if e.Schema == nil {
@@ -79,10 +88,7 @@ func (c Caller) schemaRowOf(registry *schemas.Caller, e schemas.Entry) (*adminap
 	if err != nil {
 		return nil, err
 	}
-	row, size := &adminapi.Schema{SchemaVersion: versionRowOf(e), Text: e.Schema.Text}, len(e.Schema.Text)
-	for _, r := range e.Schema.References {
-		row.References = append(row.References, adminapi.SchemaReference(r))
-	}
+	row, size := textRowOf(e), len(e.Schema.Text)
 	for _, s := range sources[:len(sources)-1] {
 		row.Imports, size = append(row.Imports, adminapi.SchemaImport(s)), size+len(s.Text)
 	}

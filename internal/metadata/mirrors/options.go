@@ -18,7 +18,7 @@ import (
 // So no default here, present or future, can shorten its retention.
 
 // NativeOptions are the options without a Kafka config that a galgo source lists among the configs, if a mirror asks.
-var NativeOptions = []string{galgo.OptionCompressionAlgorithm, galgo.OptionEnforceFsync, galgo.OptionKeyHash, galgo.OptionPartitionResizePolicy}
+var NativeOptions = []string{galgo.OptionCompressionAlgorithm, galgo.OptionEnforceFsync, galgo.OptionKeyHash, galgo.OptionPartitionResizePolicy, galgo.OptionProtected}
 
 // isAboutStorage reports whether a config belongs to this cluster, whose replicas and store are not those of the source.
 func isAboutStorage(name string) bool {
@@ -31,11 +31,11 @@ func followedConfigs(o *schema.TopicOptions) map[string]string {
 	return configs
 }
 
-// Overwrites reports whether options differ in anything that follows the source, or in their protection: a mirror deletes
-// what its source has deleted, and its removal deletes its topics.
-func Overwrites(a, b *schema.TopicOptions) bool {
+// Overwrites reports whether options differ in anything that follows the source. The protection of a copy may be lifted, or one
+// that has stopped could never be deleted. Below schema.WholeCopies a copy has none, and gets none.
+func Overwrites(a, b *schema.TopicOptions, level schema.Level) bool {
 	return !a.HasLimitsOf(b) || a.KeyHash != b.KeyHash || a.Compression != b.Compression ||
-		a.Configs.Protected() != b.Configs.Protected() || a.Configs.FollowsDefaults() != b.Configs.FollowsDefaults() ||
+		a.Configs.Protected() != b.Configs.Protected() && !level.Has(schema.WholeCopies) || a.Configs.FollowsDefaults() != b.Configs.FollowsDefaults() ||
 		a.Configs != b.Configs && !maps.Equal(followedConfigs(a), followedConfigs(b))
 }
 
@@ -111,7 +111,11 @@ func (t *Translation) Follow(o schema.TopicOptions, partitions uint32) (_ schema
 		}
 		omitted = append(omitted, fmt.Sprintf("%s=%.100s: the topic here is not compacted until you turn its %s off", schema.ConfigCleanupPolicy, policy, galgo.OptionLocalRetention))
 	}
-	o, err = o.Reconfigured(schema.NewTopicConfigs(configs).WhileCopied(t.getsLocalRetention()), "", partitions, false, false)
+	copied := schema.NewTopicConfigs(configs).WhileCopied(t.getsLocalRetention())
+	if t.Level.Has(schema.WholeCopies) {
+		copied = copied.FollowingProtection(t.Values[galgo.OptionProtected] == "true")
+	}
+	o, err = o.Reconfigured(copied, "", partitions, false, false)
 	if err != nil {
 		return o, nil, err
 	}

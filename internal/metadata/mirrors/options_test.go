@@ -19,7 +19,7 @@ func TestLocalRetentionDoesNotFollowTheSource(t *testing.T) {
 	own := plain
 	own.Configs += "local.retention.bytes=7\nremote.storage.enable=true\n"
 	got, omitted, err := source.Follow(own, 1)
-	if err != nil || Overwrites(&plain, &own) || got.Configs.LocalRetention().String() != "7B" || len(omitted) != 0 {
+	if err != nil || Overwrites(&plain, &own, schema.LevelKnown) || got.Configs.LocalRetention().String() != "7B" || len(omitted) != 0 {
 		t.Errorf("got %q without %q, %v", got.Configs, omitted, err)
 	}
 }

@@ -15,13 +15,13 @@ const (
 	// QueueBytesMax bounds the copied queues of all mirrors, because each snapshot of the metadata has them.
 	QueueBytesMax   = 64 << 20
 	LimitQueueBytes = "mirrored_queue_bytes"
-	// QueueStateMax bounds Queue.State.
-	QueueStateMax = 1 << 20
+	// QueueStateMax bounds Queue.State. Below level 7, none that is proposed has more than 1 MiB.
+	QueueStateMax = 16 << 20
 	// QueueConfigsMax bounds Queue.Configs, and a definition.
 	QueueConfigsMax = 4 << 10
 )
 
-// Queue is a queue or a share group of the source in one partition. It becomes a queue here when its topic is closed (M26).
+// Queue is a queue or a share group of the source in one partition. It becomes a queue here when its topic is closed (M10).
 // Its definition and its state are opaque to this table.
 type Queue struct {
 	Group      uint64 // of the partition

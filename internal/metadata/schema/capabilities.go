@@ -62,6 +62,7 @@ var (
 	ReportedLosses  = since(Level7, "telling a group what it has lost in a partition where it has no offset")
 	StreamsByACL    = since(Level7, "managing streams and the credentials of all users by ACLs")
 	SettledKeys     = since(Level7, "a key hash other than kafka and iggy")
+	WholeCopies     = since(Level7, "a mirror or a restore that carries the protection of topics, and a mirror of large queues")
 	CopiedLosses    = since(Level7, "a mirror whose copy knows which messages only a queue has kept")
 	RestoredLosses  = since(Level7, "a backup that knows which messages only a queue has kept")
 	OneRetention    = since(Level7, "a limit of retention that means the same under each of its names")

@@ -15,6 +15,26 @@ const noteProtected = notePrefix + "protected"
 // Protected reports whether the topic has galgo.OptionProtected.
 func (k TopicConfigs) Protected() bool { return k.Get(noteProtected) != "" }
 
+// noteProtectedAtSource is set, from Level7 on, in a copy whose mirror has last seen its source protected.
+const noteProtectedAtSource = notePrefix + "mirror.protected"
+
+// IsProtectedAtSource returns the argument of the last FollowingProtection.
+func (k TopicConfigs) IsProtectedAtSource() bool { return k.Get(noteProtectedAtSource) != "" }
+
+// FollowingProtection returns the configs of a copy. Only a change at the source is taken over, so that one made here stays.
+func (k TopicConfigs) FollowingProtection(atSource bool) TopicConfigs {
+	switch {
+	case atSource == k.IsProtectedAtSource():
+		return k
+	case atSource:
+		return k.with(noteProtected, "true").with(noteProtectedAtSource, "true")
+	}
+	configs := maps.Collect(k.All)
+	delete(configs, noteProtected)
+	delete(configs, noteProtectedAtSource)
+	return NewTopicConfigs(configs)
+}
+
 // KeepsLessThan reports whether retention or compaction may delete messages that they spare under earlier options, as far as
 // a level knows.
 func (o *TopicOptions) KeepsLessThan(old *TopicOptions, partitions uint32, level Level) bool {

@@ -1,4 +1,4 @@
-// Package acls makes the cluster's ACLs follow those of a mirror's source.
+// Package acls makes the cluster's denials, or all its ACLs, follow those of a mirror's source.
 //
 // A mirror claims an ACL in the metadata before it adds it, and gives up the claim after it has removed it. It claims none that
 // exists without a claim. So after any crash it removes what the source has withdrawn, and nothing that was made by hand.
@@ -38,40 +38,70 @@ type Copier struct {
 // New does no I/O. The backend is that of the broker.
 func New(b *broker.Broker, to backend.Backend) *Copier { return &Copier{b, to} }
 
-// CatchUp does nothing, because no record needs an ACL.
-func (f *Copier) CatchUp(context.Context, *mirrors.Mirror, adminapi.MirrorSettings, adminapi.MirrorCredentials) error {
-	return nil
+// CatchUp adds the denials that the source has now. It removes nothing, because it runs on every node.
+func (f *Copier) CatchUp(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, _ adminapi.MirrorCredentials, from source.Cluster) error {
+	c := copying{backend: f.backend, mirror: m.ID, narrows: !s.ACLs, onlyDenials: true}
+	_, err := f.copy(ctx, &c, m, &s, from, false)
+	return err
 }
 
-// Follow copies all ACLs of the source, whichever topics the mirror has. It proposes nothing if nothing has changed.
+// Follow copies the denials of the source, or all its ACLs. It proposes nothing if nothing has changed.
 func (f *Copier) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, _ adminapi.MirrorCredentials, from source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error) {
-	if !s.ACLs || m.Promoted {
-		return nil, nil
+	c := copying{backend: f.backend, mirror: m.ID, narrows: !s.ACLs, onlyDenials: !s.ACLs, removable: f.backend.View().Mirrors().ClaimedACLs(m.ID)}
+	return f.copy(ctx, &c, m, &s, from, dryRun)
+}
+
+// read returns no error for a source without an authorizer, unless ACLs have been copied from it.
+func (c *copying) read(ctx context.Context, from source.Cluster, mirror string) error {
+	list, off := from.ACLs, "--acls=false"
+	if c.onlyDenials {
+		list = from.Denials
 	}
-	login, err := creator.Open(ctx, f.broker, m, metadata.RuleManageUsers, permission.ManageUsers, "ACLs")
-	if err != nil {
-		return nil, err
+	if c.narrows {
+		off = "--without denials"
 	}
-	listed, err := from.ACLs(ctx)
-	if errors.Is(err, source.ErrNoAuthorizer) {
-		if len(login.View().Mirrors().ClaimedACLs(m.ID)) == 0 {
-			return nil, nil
-		}
-		err = fmt.Errorf("%w, so the copied ACLs stay as they are; turn it on again, or run galgo mirror update %s --acls=false", err, m.Name)
+	listed, err := list(ctx)
+	switch {
+	case errors.Is(err, source.ErrNoAuthorizer) && len(c.removable) == 0:
+	case errors.Is(err, source.ErrNoAuthorizer):
+		return fmt.Errorf("%w, so the copied ACLs stay as they are; turn it on again, or run galgo mirror update %s %s", err, mirror, off)
+	case err != nil:
+		return fmt.Errorf("read the ACLs of the source: %w; %s goes on without them", err, off)
+	case len(listed) > mirrors.ACLsMax:
+		return galgo.Errorf(galgo.CodeInvalidOptionValue, "the source has %d ACLs, and a mirror copies at most %d; replace single names by prefixes", len(listed), mirrors.ACLsMax)
 	}
-	if err != nil {
-		return nil, err
-	}
-	if len(listed) > mirrors.ACLsMax {
-		return nil, galgo.Errorf(galgo.CodeInvalidOptionValue, "the source has %d ACLs, and a mirror copies at most %d; replace single names by prefixes", len(listed), mirrors.ACLsMax)
-	}
-	c := copying{Login: login, backend: f.backend, mirror: m.ID, added: map[policy.Binding]bool{}}
 	for _, a := range listed {
 		c.entries = append(c.entries, entryOf(a))
 	}
-	slices.SortFunc(c.entries, func(a, b entry) int {
-		return cmp.Or(strings.Compare(a.Principal, b.Principal), policy.CompareACLs(a.ACL, b.ACL))
-	})
+	if c.narrows {
+		c.entries = denialsForCopies(c.backend.View(), c.mirror, c.entries)
+	}
+	slices.SortFunc(c.entries, compareEntries)
+	c.entries = slices.CompactFunc(c.entries, func(a, b entry) bool { return a.Binding == b.Binding })
+	return nil
+}
+
+func compareEntries(a, b entry) int {
+	return cmp.Or(strings.Compare(a.Principal, b.Principal), policy.CompareACLs(a.ACL, b.ACL))
+}
+
+func (f *Copier) copy(ctx context.Context, c *copying, m *mirrors.Mirror, s *adminapi.MirrorSettings, from source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error) {
+	if m.Promoted || !s.ACLs && !s.Carries(adminapi.MirrorDenials) {
+		return nil, nil
+	}
+	c.added = map[policy.Binding]bool{}
+	err := c.read(ctx, from, m.Name)
+	if err != nil {
+		return nil, err
+	}
+	first := c.plan(f.backend.View())
+	if c.onlyDenials && first.isEmpty() { // That is the usual case, in which the records need not wait for a quorum.
+		return first.omissions, nil
+	}
+	c.Login, err = creator.Open(ctx, f.broker, m, metadata.RuleManageUsers, permission.ManageUsers, "ACLs")
+	if err != nil {
+		return nil, err
+	}
 	for range passesMax {
 		view, err := c.FreshView(ctx)
 		if err != nil {
@@ -88,12 +118,16 @@ func (f *Copier) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.Mirro
 	return nil, galgo.Errorf(galgo.CodeTransientNotAccepted, "others keep changing the ACLs that mirror %q copies; galgo audit shows who", m.Name)
 }
 
-// copying is one call of Follow.
+// copying is one call of Follow or CatchUp.
 type copying struct {
 	creator.Login
 	backend backend.Backend
 	mirror  uint64
-	entries []entry
+	// onlyDenials leaves other ACLs as they are. narrows leaves out the denials that concern no copy.
+	onlyDenials, narrows bool
+	// removable has the claims from before the source was read, ascending. A later one may be of an ACL that is newer than the reading.
+	removable []mirrors.ACLSum
+	entries   []entry
 	// added are claimed again if another node, which has read the source later, has given up their claims meanwhile.
 	added map[policy.Binding]bool
 }
@@ -129,21 +163,42 @@ func (c *copying) plan(view *metadata.View) (p plan) {
 		}
 		kept[sum] = true
 	}
-	p.released, p.omissions = slices.DeleteFunc(table.ClaimedACLs(c.mirror), func(sum mirrors.ACLSum) bool { return kept[sum] }), omissions
-	if len(p.released) == 0 {
+	for _, o := range omissions {
+		p.omissions = append(p.omissions, c.withHarm(o))
+	}
+	old := map[mirrors.ACLSum]bool{}
+	for _, sum := range c.removable {
+		own, _ := table.ACLClaims(c.mirror, sum)
+		if own && !kept[sum] {
+			old[sum] = true
+		}
+	}
+	if len(old) == 0 {
 		return p
 	}
 	for b := range view.Bindings("") {
 		sum := b.Sum()
-		switch own, others := table.ACLClaims(c.mirror, sum); {
-		case b.IsPermission || !own || others || kept[sum]:
+		switch _, others := table.ACLClaims(c.mirror, sum); {
+		case b.IsPermission || !old[sum]:
+		case !b.Deny && c.onlyDenials: // It is from a time when all ACLs followed.
+			delete(old, sum)
+		case others:
 		case b.Deny:
 			p.oldDenies = append(p.oldDenies, b)
 		default:
 			p.oldAllows = append(p.oldAllows, b)
 		}
 	}
+	p.released = slices.DeleteFunc(slices.Clone(c.removable), func(sum mirrors.ACLSum) bool { return !old[sum] })
 	return p
+}
+
+// withHarm marks a denial that is left out. Where all ACLs follow, those that it limits are left out with it.
+func (c *copying) withHarm(o adminapi.MirrorOmission) adminapi.MirrorOmission {
+	if c.narrows {
+		o.Harmful, o.Reason = true, o.Reason+"; --without denials goes on without any"
+	}
+	return o
 }
 
 // apply returns early if a denial is refused, because that needs another plan.

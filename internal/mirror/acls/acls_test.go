@@ -36,6 +36,11 @@ func (l listed) ACLs(context.Context) (all []source.ACL, _ error) {
 	return all, nil
 }
 
+func (l listed) Denials(ctx context.Context) ([]source.ACL, error) {
+	all, err := l.ACLs(ctx)
+	return slices.DeleteFunc(all, func(a source.ACL) bool { return a.Permission != deny }), err
+}
+
 // parse takes ann+t to allow reads of a topic, and ann-t to deny them. t. is a prefix, and t-value a subject.
 func parse(word string) source.ACL {
 	at := strings.IndexAny(word, "+-")
@@ -206,4 +211,34 @@ func TestARenamedUserLosesCopiedRights(t *testing.T) {
 	r.follow("ann+a ann+b ann-c", "ann+a ann+b ann+own ann-c bob+b", 0)
 	r.node.AsRoot(t, schema.OperationUpdateUser, schema.UpdateUserRequest{User: galgo.NumericID(ann.User), Username: new("bob")})
 	r.follow("ann+a", "ann+a bob+b bob+own bob-c", 0)
+}
+
+func TestDenialsFollowWithoutOtherACLs(t *testing.T) {
+	r := newRig(t)
+	whole, none := adminapi.MirrorSettings{Whole: true}, adminapi.MirrorCredentials{}
+	want := func(step, text string, err error) {
+		t.Helper()
+		if err != nil || r.stored() != text {
+			t.Fatalf("%s: there are %q, want %q: %v", step, r.stored(), text, err)
+		}
+	}
+	follow := func(text string) error {
+		_, err := r.Follow(t.Context(), r.mirror, whole, none, listed{text: text}, false)
+		return err
+	}
+	r.follow("old+a", "old+a", 0)
+	want("a standby", "ann-s. old+a", follow("ann+a ann-s."))
+	want("for records", "ann-s. bob-x old+a", r.CatchUp(t.Context(), r.mirror, whole, none, listed{text: "bob-x"}))
+	want("withdrawn", "bob-x old+a", follow("bob-x"))
+
+	r.node.AddTopic(t, 1, 0)
+	put, _, err := r.node.View().PlanMirroredTopic(r.mirror.ID, metadata.SourceTopic{Name: "shop.copy", Firsts: []uint64{0}}, metadata.Defaults{})
+	want("a copy", "bob-x old+a", err)
+	r.node.ChangeMirror(t, r.mirror.ID, put)
+	want("beside an own topic", "ann-shop.copy bob-x old+a", follow("bob-x ann-shop. cy-other"))
+
+	omissions, err := r.Follow(t.Context(), r.mirror, whole, none, listed{text: "Group:interns-shop."}, true)
+	if err != nil || len(omissions) != 1 || !omissions[0].Harmful {
+		t.Errorf("a denial that cannot work here gives %+v, %v", omissions, err)
+	}
 }

@@ -31,7 +31,7 @@ func Open(ctx context.Context, b *broker.Broker, m *mirrors.Mirror, rule metadat
 	who, active := l.Auth().Trust(id)
 	switch u, exists := view.User(id); {
 	case !exists || u.Actor() != m.Creator || active && who.Actor != m.Creator: // Ids are reused.
-		why = "has been deleted; turn that off with galgo mirror update, and copy the rest by hand"
+		why = "has been deleted; turn that off with galgo mirror update --without, and copy the rest by hand"
 	case !active:
 		why = fmt.Sprintf("is inactive; activate the user %q", u.Name)
 	case !view.Allows(who.Actor, rule, 0, 0):

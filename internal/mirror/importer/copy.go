@@ -40,6 +40,7 @@ type partitionCopy struct {
 	stop           *mirrors.Stop // that is to be recorded
 	accepted       *mirrors.Stop
 	sourceEnd      uint64
+	cleared        clearance
 	thinned        uint64 // see partition.ImportRequest
 	notBefore      time.Time
 
@@ -48,6 +49,12 @@ type partitionCopy struct {
 	mu       sync.Mutex
 	backoff  clock.Backoff
 	progress Progress
+}
+
+// clearance says that the records of a leader below an offset have their prerequisites. Another leader may have other records there.
+type clearance struct {
+	leader source.Leader
+	below  uint64
 }
 
 // Progress is the state of one partition. Its offsets are the stored ones.
@@ -102,7 +109,7 @@ func (c *partitionCopy) reset(state partition.Copy, complete uint64, now time.Ti
 	if c.stop == nil || c.stop.Reason != mirrors.Unverified || state.Source != c.Source { // Otherwise repeated records of M24 would keep the copy from reaching a goal.
 		c.freshness = freshness{at: state.Source.Current, retention: state.Source.TombstoneRetention}
 	}
-	c.Copy, c.stop = state, nil
+	c.Copy, c.stop, c.thinned = state, nil, 0
 	c.sourceEnd = max(c.sourceEnd, state.Source.End)
 	c.valid.Store(true)
 	c.mu.Lock()

@@ -39,6 +39,8 @@ type fetcher struct {
 	retentions map[string]uint64               // of tombstones, by topic, as read after its response
 	served     []source.Partition              // those with records in the response
 	ends       map[source.Partition]source.End // of these, as read after it
+	hasLooked  bool                            // for their prerequisites
+	lacking    error                           // the result of that
 }
 
 func (f *fetcher) fetch(ctx context.Context, req source.FetchRequest, copies []*partitionCopy) {
@@ -57,7 +59,7 @@ func (f *fetcher) fetch(ctx context.Context, req source.FetchRequest, copies []*
 		f.o.Clock.Wait(ctx, nil, f.asked.Add(paceMin))
 		return
 	}
-	f.served, f.ends = nil, nil
+	f.served, f.ends, f.hasLooked = nil, nil, false
 	for i := range fetched {
 		if len(fetched[i].Records) > 0 {
 			f.served = append(f.served, copies[i].name)
@@ -193,6 +195,10 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 				return err
 			}
 		}
+		err = f.clear(ctx, c, got, c.base+run.Next)
+		if err != nil {
+			return err
+		}
 		epoch := got.Epoch
 		if epoch == source.NoEpoch {
 			epoch = int64(run.Epoch)
@@ -207,6 +213,21 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 		}
 	}
 	return nil
+}
+
+// clear returns when the records below an offset have their prerequisites (M10). One look serves all that the source had at the
+// response, so a backlog waits once.
+func (f *fetcher) clear(ctx context.Context, c *partitionCopy, got *source.Fetched, below uint64) error {
+	if c.cleared.leader == c.leader && below <= c.cleared.below {
+		return nil
+	}
+	if !f.hasLooked {
+		f.hasLooked, f.lacking = true, f.o.AwaitPrerequisites(ctx)
+	}
+	if f.lacking == nil {
+		c.cleared = clearance{c.leader, got.Stable}
+	}
+	return f.lacking
 }
 
 // checkHoles stops a copy that must not pass the absent offsets between its end and another.

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -34,7 +35,7 @@ func TestACompactedCopyPassesAHoleOnlyOnRecord(t *testing.T) {
 		{hour, hour, &mirrors.Stop{Reason: mirrors.Unverified, To: 6, AcceptedAt: now}, mirrors.Tombstones},
 		{hour, hour, &mirrors.Stop{Reason: mirrors.Tombstones, AcceptedAt: now}, 0},
 	} {
-		f := fetcher{Importer: New(Options{Mirror: new(mirrors.Mirror), Clock: clock.System{}, Local: acceptingEngine{}}), retentions: map[string]uint64{"": test.retention}}
+		f := fetcher{Importer: New(Options{Mirror: new(mirrors.Mirror), AwaitPrerequisites: nothingLacks, Clock: clock.System{}, Local: acceptingEngine{}}), retentions: map[string]uint64{"": test.retention}}
 		c := partitionCopy{Copy: partition.Copy{Next: 5}, accepted: test.accepted, freshness: freshness{at: now - test.behind, retention: galgo.Never}}
 		err := f.checkTombstones(t.Context(), &c, 9)
 		if err != nil || (c.stop == nil) != (test.want == 0) || c.stop != nil && c.stop.Reason != test.want {
@@ -54,7 +55,7 @@ func (s cleanedSource) Ends(context.Context, []source.Partition, uint64) ([]sour
 
 func TestAHoleBeyondTheCleanerOfGalgoNeedsNoComparison(t *testing.T) {
 	for cleaned, want := range map[uint64]bool{0: false, 5: false, 6: true} {
-		o := Options{Mirror: &mirrors.Mirror{IsGalgo: true}, Source: cleanedSource{below: cleaned}, Clock: clock.System{}, Local: acceptingEngine{}}
+		o := Options{Mirror: &mirrors.Mirror{IsGalgo: true}, Source: cleanedSource{below: cleaned}, AwaitPrerequisites: nothingLacks, Clock: clock.System{}, Local: acceptingEngine{}}
 		f := fetcher{Importer: New(o), retentions: map[string]uint64{"": 1 << 40}, served: []source.Partition{{}}}
 		c := partitionCopy{Copy: partition.Copy{Next: 5}, freshness: freshness{at: micros(time.Now()), retention: galgo.Never}}
 		if err := f.checkTombstones(t.Context(), &c, 9); err != nil || (c.stop != nil) != want {
@@ -81,7 +82,7 @@ func TestACopyStopsForEachThinningAfterItsFirstRecords(t *testing.T) {
 		"only behind the copy":         {[]response{{2, 0, 0}, {5, 3, 1}}, 6, false},
 		"ahead of the copy":            {[]response{{2, 0, 0}, {5, 4, 1}}, 3, true},
 	} {
-		o := Options{Mirror: new(mirrors.Mirror), View: metadata.New().View, Clock: clock.System{}, Local: holdingEngine{}, Random: func() uint64 { return 1 }, Count: func(int) {}, BatchMax: 1 << 20}
+		o := Options{Mirror: new(mirrors.Mirror), View: metadata.New().View, AwaitPrerequisites: nothingLacks, Clock: clock.System{}, Local: holdingEngine{}, Random: func() uint64 { return 1 }, Count: func(int) {}, BatchMax: 1 << 20}
 		f := fetcher{Importer: New(o), asked: time.Now(), retentions: map[string]uint64{"": galgo.Never}}
 		c := partitionCopy{accepted: &mirrors.Stop{Reason: mirrors.Unverified, To: 9}}
 		c.rules.Store(&topicRules{tombstoneRetention: galgo.Never})
@@ -125,7 +126,7 @@ func TestOnlyACopyThatWasCompleteStopsBehindItsSource(t *testing.T) {
 		"a recovery has taken its rest": {true, 5, 7, "ends at 5, stops false, deletes below [5]"},
 	} {
 		local := new(recordingEngine)
-		f := fetcher{Importer: New(Options{Mirror: new(mirrors.Mirror), Clock: clock.System{}, Local: local, Random: func() uint64 { return 1 }, BatchMax: 1 << 20}), asked: time.Now()}
+		f := fetcher{Importer: New(Options{Mirror: new(mirrors.Mirror), AwaitPrerequisites: nothingLacks, Clock: clock.System{}, Local: local, Random: func() uint64 { return 1 }, BatchMax: 1 << 20}), asked: time.Now()}
 		c := partitionCopy{Copy: partition.Copy{Source: partition.Source{Version: 1, End: 6}, Next: 5, Time: 1}}
 		c.rules.Store(&topicRules{tombstoneRetention: galgo.Never})
 		c.inRound.Store(test.complete)
@@ -152,7 +153,7 @@ func (throttlingSource) Fetch(context.Context, source.FetchRequest) ([]source.Fe
 func (holdingEngine) CheckImportSpace(uint64) error { return nil }
 
 func TestAQuotaOfTheSourceIsNoFailure(t *testing.T) {
-	f, c := fetcher{Importer: New(Options{Source: throttlingSource{}, Clock: clock.System{}, Local: holdingEngine{}})}, new(partitionCopy)
+	f, c := fetcher{Importer: New(Options{Source: throttlingSource{}, AwaitPrerequisites: nothingLacks, Clock: clock.System{}, Local: holdingEngine{}})}, new(partitionCopy)
 	before := f.IsThrottled()
 	f.fetch(t.Context(), source.FetchRequest{}, []*partitionCopy{c})
 	if before || !f.IsThrottled() || c.progress.Err != nil {
@@ -181,4 +182,33 @@ func TestAReadOfRemainsGoesOnUnderAQuota(t *testing.T) {
 	if got := im.readRemains(t.Context(), new(partitionCopy), 0, 5); got == nil || got.Below != 5 || from.fetches != 5 {
 		t.Errorf("got %+v after %d fetches", got, from.fetches)
 	}
+}
+
+func nothingLacks(context.Context) error { return nil }
+
+func TestRecordsWaitForTheirPrerequisitesAndABacklogWaitsOnce(t *testing.T) {
+	looks, lacking := 0, errors.New("the registry is down")
+	f := fetcher{Importer: New(Options{
+		Mirror: new(mirrors.Mirror), Clock: clock.System{}, Local: holdingEngine{}, Random: func() uint64 { return 1 }, Count: func(int) {}, BatchMax: 1 << 20,
+		AwaitPrerequisites: func(context.Context) error { looks++; return lacking },
+	})}
+	var c partitionCopy
+	c.rules.Store(&topicRules{tombstoneRetention: galgo.Never})
+	c.valid.Store(true)
+	fetch := func(step string, stable, wantNext uint64, wantLooks int) {
+		t.Helper()
+		f.hasLooked = false
+		got := source.Fetched{Stable: stable, Records: records.AppendPlain(nil, int64(c.Next), []records.Plain{{Value: []byte("v"), Time: 5}})}
+		err := f.take(t.Context(), &c, &got, nil)
+		if !errors.Is(err, lacking) || c.Next != wantNext || looks != wantLooks {
+			t.Fatalf("%s: the copy ends at offset %d after %d looks: %v", step, c.Next, looks, err)
+		}
+	}
+	fetch("while they lack", 2, 0, 1)
+	lacking = nil
+	fetch("when they have come", 2, 1, 2)
+	fetch("within the backlog", 9, 2, 2)
+	fetch("beyond it", 9, 3, 3)
+	c.leader.Epoch++
+	fetch("from another leader", 9, 4, 4)
 }

@@ -54,12 +54,14 @@ type Options struct {
 	Rate     uint64 // bytes per second; 0 means no limit
 	BatchMax int
 
-	Local  Local
-	View   func() *metadata.View
-	Stop   func(context.Context, []mirrors.Stop) error
-	Count  func(fetchedBytes int)
-	Clock  clock.Clock
-	Random func() uint64
+	Local Local
+	View  func() *metadata.View
+	// AwaitPrerequisites returns when this cluster has the schemas and denials that the source has now.
+	AwaitPrerequisites func(context.Context) error
+	Stop               func(context.Context, []mirrors.Stop) error
+	Count              func(fetchedBytes int)
+	Clock              clock.Clock
+	Random             func() uint64
 }
 
 // Importer is safe for concurrent use.

@@ -58,11 +58,20 @@ func configsOf(r kmsg.DescribeConfigsResponseResource) (c source.Configs) {
 }
 
 // ACLs implements source.Cluster.
-func (c *cluster) ACLs(ctx context.Context) (all []source.ACL, _ error) {
+func (c *cluster) ACLs(ctx context.Context) ([]source.ACL, error) {
+	return c.listACLs(ctx, kmsg.ACLPermissionTypeAny)
+}
+
+// Denials implements source.Cluster.
+func (c *cluster) Denials(ctx context.Context) ([]source.ACL, error) {
+	return c.listACLs(ctx, kmsg.ACLPermissionTypeDeny)
+}
+
+func (c *cluster) listACLs(ctx context.Context, permission kmsg.ACLPermissionType) (all []source.ACL, _ error) {
 	r, err := askAny[*kmsg.DescribeACLsResponse](ctx, c, func() kmsg.Request {
 		req := &kmsg.DescribeACLsRequest{
 			ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
-			Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
+			Operation: kmsg.ACLOperationAny, PermissionType: permission,
 		}
 		req.UnknownTags.Set(gaps.Tag, nil) // A galgo source then adds the ACLs on subjects.
 		return req

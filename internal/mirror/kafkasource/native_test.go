@@ -58,17 +58,11 @@ func TestAStandbyServesIggysMessagesUnchanged(t *testing.T) {
 	}
 	s.await("the omission", isListed)
 	for _, lost := range []bool{true, false} {
-		promotion, err := s.admin.PromoteMirror(ctx, client.PromoteRequest{MirrorTopics: client.MirrorTopics{Name: "m"}, Lost: lost, DryRun: true})
+		promotion, err := s.admin.PromoteMirror(ctx, client.PromoteRequest{MirrorTopics: client.MirrorTopics{Name: "m"}, Lost: lost, PartialTransactions: lost, DryRun: true})
 		if (err == nil) != lost || !strings.Contains(fmt.Sprint(promotion.Warnings, err), "without a group have stored 1") {
 			t.Errorf("lost %t: %+v, %v", lost, promotion, err)
 		}
 	}
 	s.check(nil, there.DeleteOffset(ctx, single, stream, topic, 0))
 	s.await("the end of the omission", func() bool { return !isListed() })
-
-	s.check(there.Admin().Schemas().Register(ctx, client.SchemaProposal{Subject: "shop.Order", Type: "AVRO", Text: `"long"`}))
-	_, err = s.admin.PromoteMirror(ctx, client.PromoteRequest{MirrorTopics: client.MirrorTopics{Name: "m"}, DryRun: true})
-	if !strings.Contains(fmt.Sprint(err), "--schemas-from") {
-		t.Errorf("a promotion without the schemas gets %v", err)
-	}
 }

@@ -67,7 +67,7 @@ func (c *cluster) Ends(ctx context.Context, of []source.Partition, op uint64) ([
 		}
 		ends[i] = source.End{
 			Offset: source.Offset{Value: p.value, Err: p.err}, Gap: source.Range{From: e.Gap.From, To: e.Gap.To}, GapBefore: e.Gap.Previous,
-			Cleaned: e.Cleaned, Known: e.Known, Stable: e.Stable, Next: e.Next, Hidden: e.Hidden, Ungrouped: extras.Ungrouped, HasSchema: extras.HasSchema,
+			Cleaned: e.Cleaned, Known: e.Known, Stable: e.Stable, Next: e.Next, Hidden: e.Hidden, Ungrouped: extras.Ungrouped,
 		}
 	}
 	return ends, err

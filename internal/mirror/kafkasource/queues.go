@@ -3,6 +3,7 @@ package kafkasource
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -19,14 +20,14 @@ import (
 )
 
 // Queues implements source.Cluster. It asks for one group at a time, because the states of galgo's queues can be large.
-func (c *cluster) Queues(ctx context.Context, known, topics []string) ([]source.Queue, error) {
+func (c *cluster) Queues(ctx context.Context, known, topics []string, snapshotMax int) ([]source.Queue, error) {
 	groups, brokers, err := c.findGroups(ctx, known, true)
 	if err != nil {
 		return nil, err
 	}
 	all := make([]source.Queue, len(groups))
 	for i, g := range groups {
-		all[i] = source.Queue{Name: g.Name, HasMembers: g.hasMembers, Lacks: g.Denied}
+		all[i] = source.Queue{Name: g.Name, HasMembers: g.hasMembers, Lacks: g.Denied, Denied: g.Denied != nil}
 	}
 	onEach(brokers, func(b broker) (none struct{}, _ error) {
 		var unreachable error
@@ -36,13 +37,14 @@ func (c *cluster) Queues(ctx context.Context, known, topics []string) ([]source.
 			}
 			err := unreachable
 			if err == nil {
-				err = c.readQueue(ctx, b, &all[i], topics)
+				err = c.readQueue(ctx, b, &all[i], topics, snapshotMax)
 			}
 			if errors.Is(err, errSilent) { // Each further group would wait as long.
 				unreachable = err
 			}
 			if err != nil {
 				all[i].Topics, all[i].Lacks = nil, err
+				all[i].Denied = errors.Is(err, kerr.GroupAuthorizationFailed) || errors.Is(err, kerr.TopicAuthorizationFailed)
 			}
 		}
 		return none, nil
@@ -50,9 +52,9 @@ func (c *cluster) Queues(ctx context.Context, known, topics []string) ([]source.
 	return all, ctx.Err()
 }
 
-func (c *cluster) readQueue(ctx context.Context, b broker, to *source.Queue, topics []string) error {
+func (c *cluster) readQueue(ctx context.Context, b broker, to *source.Queue, topics []string, snapshotMax int) error {
 	q := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: to.Name}}}
-	q.UnknownTags.Set(gaps.Tag, nil)
+	q.UnknownTags.Set(gaps.Tag, binary.BigEndian.AppendUint32(nil, uint32(snapshotMax)))
 	response, err := ask[*kmsg.DescribeShareGroupOffsetsResponse](ctx, c, b, q)
 	if err != nil {
 		return err
@@ -92,7 +94,7 @@ func (c *cluster) readGroupConfigs(ctx context.Context, b broker, to *source.Que
 	r := response.Resources[0]
 	err = refusal(r.ErrorCode, "DescribeConfigs", "group", to.Name)
 	if errors.Is(err, kerr.GroupAuthorizationFailed) {
-		to.Lacks = fmt.Errorf("only its configs are missing: %w", err)
+		to.Lacks, to.Denied = fmt.Errorf("only its configs are missing: %w", err), true
 		return "", nil
 	}
 	effective, set := map[string]string{}, map[string]string{}

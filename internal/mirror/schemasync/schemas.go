@@ -5,10 +5,9 @@ package schemasync
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 
 	"galgo"
 	"galgo/internal/api/adminapi"
@@ -28,52 +27,86 @@ const appliesMax = 3
 // Copier serves one mirror and one goroutine.
 type Copier struct {
 	broker *broker.Broker
+	from   registry
+	fromOf payload.Registry // the address that it was made for
 	last   *finished
 }
 
 // finished is a copy that stays complete until one of the registries changes.
 type finished struct {
-	from      payload.Registry
-	watch     watch
-	lastIDs   map[string]uint32
-	overtaken bool   // a schema may have been added during the read
 	changedOp uint64 // of the registry here
 	omissions []adminapi.MirrorOmission
 }
 
+// registry is that of a source.
+type registry interface {
+	read(context.Context) (*schemacopy.Source, error)
+	// isUnchanged compares it with the last read. It is false if a request fails, so that the read which follows reports why.
+	// Unless it is thorough, it notices only new subjects and new schemas.
+	isUnchanged(ctx context.Context, thorough bool) bool
+}
+
 // New does no I/O.
-func New(b *broker.Broker) *Copier { return &Copier{broker: b, last: new(finished)} }
+func New(b *broker.Broker) *Copier { return &Copier{broker: b} }
 
-// Follow copies what has changed. It finds new subjects and new schemas at once, and other changes within 60 calls.
-func (f *Copier) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, _ source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error) {
-	return f.follow(ctx, m, s, c, dryRun, (*watch).looksUnchanged)
-}
-
-// CatchUp is Follow for new subjects and new schemas alone, which takes fewer requests.
-func (f *Copier) CatchUp(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials) error {
-	_, err := f.follow(ctx, m, s, c, false, (*watch).hasNothingNew)
-	return err
-}
-
-func (f *Copier) follow(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, dryRun bool, isSame func(*watch, context.Context) bool) ([]adminapi.MirrorOmission, error) {
-	if s.Registry == "" || m.Promoted {
+// Follow copies what has changed. At a URL it finds new subjects and new schemas at once, and other changes within 60 calls.
+func (f *Copier) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, from source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error) {
+	if m.Promoted {
 		return nil, nil
 	}
-	login, err := creator.Open(ctx, f.broker, m, metadata.RuleManageServer, permission.ManageServers, "schemas")
-	if err != nil {
-		return nil, err
-	}
-	from := payload.Registry{URL: s.Registry, Username: c.RegistryUsername, Password: c.RegistryPassword, ExtraCA: s.Security.CA}
-	to, last := target{login, m.CreatedAt}, f.last
-	f.last = new(finished)
-	if !dryRun && last.from != from { // The first read may take long, or find no schema.
-		err = to.keepClear(ctx, map[string]uint32{"": 0})
+	if !dryRun && f.view().Registry().LastID("") < clearOf(0, m.CreatedAt) { // Whether or not schemas follow, records may have the ids of the source.
+		to, err := f.open(ctx, m)
+		if err == nil {
+			err = to.keepClear(ctx, map[string]uint32{"": 0})
+		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	if last.from != from || last.overtaken || last.changedOp != login.View().Registry().ChangedOp() || !isSame(&last.watch, ctx) {
-		if last, err = copyAll(ctx, from, to, last.lastIDs, dryRun); err != nil {
+	return f.follow(ctx, m, f.registryOf(m, &s, c, from), dryRun, true)
+}
+
+// CatchUp is Follow for new subjects and new schemas alone, which takes fewer requests.
+func (f *Copier) CatchUp(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, from source.Cluster) error {
+	_, err := f.follow(ctx, m, f.registryOf(m, &s, c, from), false, false)
+	return err
+}
+
+func (f *Copier) view() *metadata.View {
+	return f.broker.NewRequestConn(broker.TransportTCP, "").View()
+}
+
+func (f *Copier) open(ctx context.Context, m *mirrors.Mirror) (target, error) {
+	login, err := creator.Open(ctx, f.broker, m, metadata.RuleManageServer, permission.ManageServers, "schemas")
+	return target{login, m.CreatedAt}, err
+}
+
+// registryOf returns nil if no schemas follow.
+func (f *Copier) registryOf(m *mirrors.Mirror, s *adminapi.MirrorSettings, c adminapi.MirrorCredentials, cluster source.Cluster) registry {
+	address := payload.Registry{URL: s.Registry, Username: c.RegistryUsername, Password: c.RegistryPassword, ExtraCA: s.Security.CA}
+	switch {
+	case m.Promoted, s.Registry == "" && !(m.IsGalgo && s.Carries(adminapi.MirrorSchemas)):
+		return nil
+	case f.from != nil && f.fromOf == address:
+	case s.Registry == "":
+		f.from, f.last = &exportedRegistry{cluster: cluster}, nil
+	default:
+		f.from, f.last = &restRegistry{address: address}, nil
+	}
+	f.fromOf = address
+	return f.from
+}
+
+func (f *Copier) follow(ctx context.Context, m *mirrors.Mirror, from registry, dryRun, thorough bool) ([]adminapi.MirrorOmission, error) {
+	if from == nil {
+		return nil, nil
+	}
+	last := f.last
+	f.last = nil
+	if last == nil || last.changedOp != f.view().Registry().ChangedOp() || !from.isUnchanged(ctx, thorough) {
+		var err error
+		last, err = f.copyAll(ctx, m, from, dryRun)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -83,26 +116,24 @@ func (f *Copier) follow(ctx context.Context, m *mirrors.Mirror, s adminapi.Mirro
 	return slices.Clone(last.omissions), nil
 }
 
-func copyAll(ctx context.Context, from payload.Registry, to target, formerIDs map[string]uint32, dryRun bool) (*finished, error) {
-	if strings.Contains(from.URL, "@") {
-		return nil, galgo.Errorf(galgo.CodeInvalidFormat, "the URL of the schema registry has a login, which the mirror's status would show; give it as registry_username and registry_password")
-	}
-	api, err := payload.NewRegistryAPI(from)
+func (f *Copier) copyAll(ctx context.Context, m *mirrors.Mirror, from registry, dryRun bool) (*finished, error) {
+	to, err := f.open(ctx, m)
 	if err != nil {
-		return nil, galgo.Errorf(galgo.CodeInvalidFormat, "the source's schema registry: %v", err)
+		return nil, err
 	}
-	done := &finished{from: from, watch: watch{api: api}}
-	done.watch.noteRevision(ctx)
-	all, err := schemacopy.Read(ctx, &done.watch, schemacopy.Options{EndImports: true})
+	done := new(finished)
+	all, err := from.read(ctx)
+	if errors.Is(err, source.ErrNoSchemaExport) {
+		reason := fmt.Sprintf("%v; upgrade it, or give --schemas-from URL or --without schemas", err)
+		done.changedOp, done.omissions = to.View().Registry().ChangedOp(), []adminapi.MirrorOmission{{Kind: "schema", Name: "*", Reason: reason, Harmful: true}}
+		return done, nil
+	}
 	if err != nil {
-		return nil, fmt.Errorf("read the schema registry at %s: %w", from.URL, err)
+		return nil, err
 	}
-	// A higher id that a second read misses too is of a subject that the login may not see.
-	done.lastIDs = all.LastIDs()
-	done.overtaken = done.watch.probe(ctx, done.lastIDs) && !maps.Equal(done.lastIDs, formerIDs)
 	plan, err := done.apply(ctx, all, to, dryRun)
 	if err != nil {
-		return nil, fmt.Errorf("copy the schemas of %s: %w", from.URL, err)
+		return nil, fmt.Errorf("copy the schemas of the source: %w", err)
 	}
 	for _, note := range plan.Conflicts {
 		done.omit(note, "")
@@ -114,7 +145,12 @@ func copyAll(ctx context.Context, from payload.Registry, to target, formerIDs ma
 }
 
 func (f *finished) omit(note schemacopy.Note, suffix string) {
-	f.omissions = append(f.omissions, adminapi.MirrorOmission{Kind: "schema", Name: cmp.Or(note.Subject, ":.:"), Reason: note.Text + suffix, Misread: note.Undecodable})
+	if note.Undecodable {
+		suffix = "; delete what is in its way here permanently, or give --without schemas if the copied records need none"
+	}
+	f.omissions = append(f.omissions, adminapi.MirrorOmission{
+		Kind: "schema", Name: cmp.Or(note.Subject, ":.:"), Reason: note.Text + suffix, Misread: note.Undecodable, Harmful: note.Undecodable,
+	})
 }
 
 // apply returns the plan that is left. It compares again after writing, because another node may be doing the same.
@@ -124,6 +160,7 @@ func (f *finished) apply(ctx context.Context, all *schemacopy.Source, to target,
 			return nil, err
 		}
 	}
+	var failure error
 	for range appliesMax {
 		view, err := to.FreshView(ctx)
 		if err != nil {
@@ -134,9 +171,9 @@ func (f *finished) apply(ctx context.Context, all *schemacopy.Source, to target,
 		if err != nil || dryRun || !plan.HasChanges() {
 			return plan, err
 		}
-		if err := plan.Apply(ctx, to); err != nil {
-			return nil, err
-		}
+		failure = cmp.Or(plan.Apply(ctx, to), errContended)
 	}
-	return nil, galgo.Errorf(galgo.CodeTransientNotAccepted, "others keep changing the same subjects here; galgo audit shows who")
+	return nil, failure
 }
+
+var errContended error = galgo.Errorf(galgo.CodeTransientNotAccepted, "others keep changing the same subjects here; galgo audit shows who")

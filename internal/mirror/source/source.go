@@ -38,15 +38,19 @@ type Cluster interface {
 	Sizes(ctx context.Context, of []Partition) ([]uint64, error)
 	// Groups returns the consumer groups by name. It fails rather than leave out one that the login may see, or a known one.
 	Groups(ctx context.Context, q GroupQuery) ([]Group, error)
-	// GroupsAtOp is Groups as of one op of the metadata of a galgo source (M19). It returns the op 0 if the source cannot do that.
+	// GroupsAtOp is Groups as of one op of the metadata of a galgo source (M10). It returns the op 0 if the source cannot do that.
 	GroupsAtOp(ctx context.Context, known []string) (_ []Group, op uint64, _ error)
 	// Queues returns the share groups, or the queues of galgo, by name. Like Groups, it leaves out no known one that exists.
-	// They have only their part in some sorted topics.
-	Queues(ctx context.Context, known, topics []string) ([]Queue, error)
+	// They have only their part in some sorted topics, and snapshots of at most snapshotMax bytes.
+	Queues(ctx context.Context, known, topics []string, snapshotMax int) ([]Queue, error)
 	// Ends is Offsets for the high watermarks, with what a galgo source adds. op may be 0.
 	Ends(ctx context.Context, of []Partition, op uint64) ([]End, error)
 	// ACLs returns all ACLs, or ErrNoAuthorizer.
 	ACLs(ctx context.Context) ([]ACL, error)
+	// Denials is ACLs for those that deny.
+	Denials(ctx context.Context) ([]ACL, error)
+	// Schemas reads the registry of a galgo source, or returns ErrNoSchemaExport.
+	Schemas(ctx context.Context, r adminapi.SchemaExportRequest) (adminapi.SchemaExport, error)
 	// Fetch reads with read_committed, and returns a result for each position. Earlier positions get the bytes first.
 	Fetch(ctx context.Context, req FetchRequest) ([]Fetched, error)
 	Close()
@@ -110,7 +114,6 @@ type End struct {
 	GapBefore uint64
 	Cleaned   uint64 // the highest value if the source has not told it
 	Ungrouped uint32 // how many offsets consumers without a group have stored
-	HasSchema bool   // the source's own registry has any
 
 	Known        bool // the rest is as of the op
 	Stable, Next uint64
@@ -152,6 +155,8 @@ type Queue struct {
 	Topics     []QueueTopic
 	// Lacks says what could not be read. Unless that is only the configs, the queue has no Topics.
 	Lacks error
+	// Denied means that the cause is a missing right, which does not pass by itself.
+	Denied bool
 }
 
 // QueueTopic is a Queue in one topic.
@@ -172,6 +177,9 @@ type QueuePartition struct {
 	// Lag counts the unfinished jobs, or is negative.
 	Lag int64
 }
+
+// ErrNoSchemaExport means that the source is galgo 0.5.0.
+var ErrNoSchemaExport = errors.New("the source runs release 0.5.0, which serves its schemas only at its registry's port")
 
 // ErrNoAuthorizer means that the broker which was asked checks no ACLs.
 var ErrNoAuthorizer = errors.New("a broker of the source runs without an authorizer")

@@ -25,6 +25,9 @@ func TestProblemsOfMirrors(t *testing.T) {
 		{"mirror_stopped", func(m *mirror) { m.Topics[0].Stops = []adminapi.MirrorStop{{Partition: -1, Text: "private"}} }},
 		{"mirror_waiting", func(m *mirror) { m.Delays = []string{"private"} }},
 		{"mirror_omits_topics", func(m *mirror) { m.Omissions = []adminapi.MirrorOmission{{Kind: "topic", Name: "private"}} }},
+		{"mirror_lacking", func(m *mirror) {
+			m.Omissions = []adminapi.MirrorOmission{{Kind: "queue", Name: "private", Harmful: true}}
+		}},
 		{"mirror_schema_conflict", func(m *mirror) {
 			m.Omissions = []adminapi.MirrorOmission{{Kind: "schema", Name: "private", Misread: true}}
 		}},

@@ -294,7 +294,7 @@ func TestADueMessageStaysPinnedInTheBacklog(t *testing.T) {
 
 func TestASnapshotKeepsTheOrderAcrossItsDumps(t *testing.T) {
 	for first, want := range map[State]State{Leased: Waiting, Waiting: Waiting, Backlog: Backlog, Scheduled: Ready} {
-		var s Snapshot
+		s := NewCollector(SnapshotMax, 1)
 		s.Add(Result{Runs: []Run{{From: 5, To: 6, Key: 7, State: first}}, Next: 6}, &Status{Next: 99})
 		s.Add(Result{Runs: []Run{{From: 9, To: 10, Key: 7, State: Ready}}, Next: End}, &Status{Next: 99})
 		if got := s.Runs[1].State; got != want {

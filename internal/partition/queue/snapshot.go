@@ -3,12 +3,21 @@ package queue
 import (
 	"iter"
 	"slices"
+	"strings"
 
 	"galgo/internal/message/codec"
 )
 
-// SnapshotMax bounds an encoded Snapshot, in bytes. That is room for about 150,000 delayed messages.
-const SnapshotMax = 1 << 20
+const (
+	// SnapshotMax bounds an encoded Snapshot, in bytes. That is room for about two million delayed or dead messages.
+	SnapshotMax = 16 << 20
+	// SnapshotUsual is the most that a snapshot takes for the sake of reasons, and the bound for a mirror below level 7.
+	SnapshotUsual = 1 << 20
+	// roomyQueueBytes is what all partitions of a queue take for the sake of reasons, because each round of a mirror reads them.
+	roomyQueueBytes = 4 << 20
+	// reasonShortest is the length below which a reason says nothing.
+	reasonShortest = 16
+)
 
 // exportedPagesMax keeps a snapshot to the last few thousand exported messages, since each round of a mirror reads it.
 const exportedPagesMax = exportedRunsMax / pageRunsMax
@@ -40,22 +49,59 @@ func (t *Table) dump(id uint32, from uint64) Result {
 	return result
 }
 
+// Collector builds a Snapshot from dumps. If that grows large, it gives up the ends of reasons before anything that decides
+// whether a job runs.
+type Collector struct {
+	Snapshot
+	limit, roomy int // bytes
+	reasonMax    int
+}
+
+// NewCollector takes the most bytes of the snapshot, and the number of partitions that its queue has.
+func NewCollector(limit int, partitions uint32) *Collector {
+	return &Collector{limit: limit, roomy: min(SnapshotUsual, roomyQueueBytes/int(max(partitions, 1))), reasonMax: ReasonMax}
+}
+
 // Add takes the reply to the next Dump, and reports whether another one is needed from Next on. Each message is in one reply, so
 // none is missed while it changes its state.
-func (s *Snapshot) Add(dumped Result, status *Status) (more bool) {
-	s.Counters, s.Next = status.Counters, min(dumped.Next, status.Next)
-	behind := newOrderKeeper(s.Runs)
+func (c *Collector) Add(dumped Result, status *Status) (more bool) {
+	c.Counters, c.Next = status.Counters, min(dumped.Next, status.Next)
+	behind := newOrderKeeper(c.Runs)
 	for _, r := range dumped.Runs {
-		s.Runs = AppendRun(s.Runs, behind.place(r))
+		c.append(behind.place(r))
 	}
-	if len(s.Append(nil)) > SnapshotMax { // They count as finished, so nothing runs again without them.
-		s.Runs = slices.DeleteFunc(s.Runs, func(r Run) bool { return r.State == Exported })
+	for c.reasonMax > 0 && c.size() > c.roomy {
+		c.halveReasons()
 	}
-	for len(s.Append(nil)) > SnapshotMax {
-		kept := len(s.Runs) * 7 / 8
-		s.Next, s.Runs, s.Cut = s.Runs[kept].From, s.Runs[:kept], true
+	if c.size() > c.limit { // They count as finished, so nothing runs again without them.
+		c.Runs = slices.DeleteFunc(c.Runs, func(r Run) bool { return r.State == Exported })
 	}
-	return dumped.Next != End && !s.Cut
+	for c.size() > c.limit {
+		kept := len(c.Runs) * 7 / 8
+		c.Next, c.Runs, c.Cut = c.Runs[kept].From, c.Runs[:kept], true
+	}
+	return dumped.Next != End && !c.Cut
+}
+
+func (c *Collector) size() int { return len(c.Append(nil)) }
+
+func (c *Collector) append(r Run) {
+	if len(r.Reason) > c.reasonMax {
+		r.Reason = strings.ToValidUTF8(r.Reason[:c.reasonMax], "")
+	}
+	c.Runs = AppendRun(c.Runs, r)
+}
+
+func (c *Collector) halveReasons() {
+	c.reasonMax /= 2
+	if c.reasonMax < reasonShortest {
+		c.reasonMax = 0
+	}
+	all := c.Runs
+	c.Runs = all[:0]
+	for _, r := range all {
+		c.append(r)
+	}
 }
 
 // orderKeeper has what the earlier dumps of a snapshot have shown. A key may have gone on since, so that a later dump has another of

@@ -3,6 +3,7 @@ package queue
 import (
 	"bytes"
 	"encoding/hex"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -52,17 +53,33 @@ func TestASnapshotHasAllRunsOrEndsBeforeTheFirstThatItLacks(t *testing.T) {
 	}{
 		"none":          {0, Run{}, false},
 		"several dumps": {2*ScanRunsMax + 5, Run{State: Scheduled, Time: 77}, false},
-		"too many":      {SnapshotMax / 2, Run{State: Scheduled, Time: 77}, true},
+		"too many":      {SnapshotUsual / 2, Run{State: Scheduled, Time: 77}, true},
 		"long reasons":  {5000, Run{State: Dead, Cause: Rejected, Reason: strings.Repeat("x", ReasonMax)}, false},
 	} {
-		table, s := tableWith(test.count, test.like), new(Snapshot)
+		table, c := tableWith(test.count, test.like), NewCollector(SnapshotUsual, 1)
 		for more := true; more; {
-			reply := table.Respond(&Op{Steps: []Step{{Action: Dump, From: s.Next}}}, &Log{End: End})
-			more = s.Add(reply.Results[0], &reply.Status)
+			reply := table.Respond(&Op{Steps: []Step{{Action: Dump, From: c.Next}}}, &Log{End: End})
+			more = c.Add(reply.Results[0], &reply.Status)
 		}
-		s, err := DecodeSnapshot(s.Append(nil))
+		s, err := DecodeSnapshot(c.Append(nil))
 		if err != nil || s.Cut != test.cut || !s.Cut && s.Next != uint64(2*test.count) || !slices.Equal(s.Runs, everyOther(int(s.Next/2), test.like)) {
 			t.Errorf("%s: %d runs up to offset %d, cut %t: %v", name, len(s.Runs), s.Next, s.Cut, err)
+		}
+	}
+}
+
+func TestASnapshotGivesUpTheEndsOfReasonsBeforeAnyJob(t *testing.T) {
+	for count, want := range map[int]int{1000: 414, 2600: 256, 100_000: 0} {
+		c, runs := NewCollector(SnapshotMax, 1), everyOther(count, Run{State: Dead, Cause: Rejected})
+		for i := range runs {
+			runs[i].Reason = fmt.Sprintf("%06d", i) + strings.Repeat("é", 204)
+		}
+		for part := range slices.Chunk(runs, ScanRunsMax) {
+			c.Add(Result{Runs: part, Next: End}, &Status{Next: End - 1})
+		}
+		last := c.Runs[len(c.Runs)-1]
+		if c.Cut || len(c.Runs) != count || last.Reason != runs[count-1].Reason[:want] || c.size() > SnapshotUsual {
+			t.Errorf("%d dead letters: %d runs in %d bytes, cut %t, the last with %d bytes of its reason", count, len(c.Runs), c.size(), c.Cut, len(last.Reason))
 		}
 	}
 }

@@ -16,11 +16,16 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/kafka/gaps"
 )
 
 type describedConfig = kmsg.DescribeConfigsResponseResourceConfig
 
 func describeConfigs(r *request, q *kmsg.DescribeConfigsRequest) kmsg.Response {
+	field, wantsSchemas := gaps.SchemasIn(&q.UnknownTags)
+	if wantsSchemas {
+		return exportSchemas(r, field)
+	}
 	if !r.reserve(len(q.Resources) * len(schema.TopicConfigSpecs)) {
 		return nil
 	}

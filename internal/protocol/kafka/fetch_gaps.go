@@ -65,6 +65,6 @@ func (f *fetching) gapsOf(p *fetched) *gaps.Field {
 func gapsFieldOf(l *partitionLog) gaps.Field {
 	base, last := l.Base(), l.Stats.Losses
 	return gaps.Field{
-		Base: base, Previous: base + last.Previous, From: base + last.From, To: base + last.To, Thinned: base + last.Thinned, ThinnedAt: last.ThinnedAt,
+		Base: base, Previous: base + last.Previous, From: base + last.From, To: base + last.To, Thinned: base + min(last.Thinned, l.Stats.HighWatermark()), ThinnedAt: last.ThinnedAt,
 	}
 }

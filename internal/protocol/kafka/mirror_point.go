@@ -15,7 +15,7 @@ import (
 	"galgo/internal/protocol/kafka/gaps"
 )
 
-// A mirror reads a consistent point with a tagged OffsetFetch, and then a tagged ListOffsets. See M19 of decision 51.
+// A mirror reads a consistent point with a tagged OffsetFetch, and then a tagged ListOffsets. See M10 of decision 51.
 
 // nativeCommits has commits that partitions store.
 type nativeCommits map[nativeCommitKey]schema.CommittedOffset

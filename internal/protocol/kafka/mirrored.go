@@ -43,6 +43,7 @@ func withNativeOptions(r *request, name string, configs []describedConfig) []des
 	put(galgo.OptionKeyHash, o.KeyHash.String())
 	put(galgo.OptionCompressionAlgorithm, o.Compression.String())
 	put(galgo.OptionEnforceFsync, strconv.FormatBool(o.EnforceFsync))
+	put(galgo.OptionProtected, strconv.FormatBool(o.Configs.Protected()))
 	if o.FixedPartitions {
 		put(galgo.OptionPartitionResizePolicy, galgo.ResizeFixed)
 	}

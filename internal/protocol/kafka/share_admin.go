@@ -29,7 +29,7 @@ type shareGroup struct {
 	members []share.Member
 	foreign bool // there are other queues of that name
 
-	forMirror bool // see addDefinition
+	snapshotLimit int // 0 unless a mirror asks
 
 	seen map[uint64]queue.Status // by checkUnused, for the group of each partition
 }

@@ -27,7 +27,7 @@ func describeShareGroupOffsets(r *request, q *kmsg.DescribeShareGroupOffsetsRequ
 		result := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: item.GroupID}
 		g, d := openShareGroup(r, item.GroupID)
 		if g != nil { // A missing group has no offsets.
-			g.forMirror = isFromMirror(&q.UnknownTags)
+			g.snapshotLimit = snapshotLimitIn(&q.UnknownTags)
 			result.Topics, d = g.offsets(s, item.Topics)
 		}
 		result.ErrorCode, result.ErrorMessage = d.code, d.text
@@ -68,7 +68,7 @@ func (g *shareGroup) offsets(s *groupReader, topics []kmsg.DescribeShareGroupOff
 			}
 			result.Partitions = append(result.Partitions, p)
 		}
-		if code == galgo.CodeOK && g.forMirror {
+		if code == galgo.CodeOK && g.snapshotLimit > 0 {
 			g.addDefinition(e.Topic, &result)
 		}
 		all = append(all, result)
@@ -82,8 +82,8 @@ func (g *shareGroup) describePartition(r *request, t *metadata.Topic, p *kmsg.De
 		return galgo.CodeOK
 	}
 	return r.conn.Retry(r.ctx, func() galgo.Code {
-		if g.forMirror {
-			return addSnapshot(r, source, p)
+		if g.snapshotLimit > 0 {
+			return addSnapshot(r, source, g.snapshotLimit, p)
 		}
 		d, code := dispatchOf(r).Describe(source)
 		if code == galgo.CodeOK {

@@ -1,0 +1,24 @@
+package adminapi
+
+// SchemaExportRequest asks a galgo source for its registry, in the Kafka request of a mirror.
+type SchemaExportRequest struct {
+	// OnlyRevision leaves out all else.
+	OnlyRevision bool `json:"only_revision,omitempty"`
+	// The page begins at this version of this subject.
+	Subject string `json:"subject,omitempty"`
+	Version uint32 `json:"version,omitempty"`
+}
+
+// SchemaExport is a page of what a user may read of a registry. It has all that was acknowledged before the request.
+type SchemaExport struct {
+	// Revision changes with the registry, and with the rights to read it.
+	Revision uint64   `json:"revision"`
+	Versions []Schema `json:"versions,omitempty"`
+	// Settings has the own ones of these subjects, and the effective ones of their contexts.
+	Settings map[string]SubjectSettings `json:"settings,omitempty"`
+	// LastIDs has the highest id of these contexts.
+	LastIDs map[string]uint32    `json:"last_ids,omitempty"`
+	Next    *SchemaExportRequest `json:"next,omitempty"`
+	// Error says why the source cannot tell now.
+	Error string `json:"error,omitempty"`
+}

@@ -1,0 +1,222 @@
+package kafkasource_test
+
+import (
+	"encoding/binary"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"galgo"
+	"galgo/client"
+	"galgo/internal/config"
+	"galgo/internal/protocol/kafka/kafkatest"
+	"galgo/internal/testutil/testenv"
+)
+
+// standby is a main cluster of one node, and a mirror with the login and the settings of the guide.
+type standby struct {
+	*pinnedSource
+	there, here *client.Client
+	request     client.MirrorRequest
+}
+
+func newStandby(t *testing.T, to *kafkatest.Node) *standby {
+	s, ctx := &standby{pinnedSource: &pinnedSource{t: t, from: kafkatest.Start(t), to: to}}, t.Context()
+	s.there, s.here = s.from.Client(), to.Client()
+	s.admin = s.here.Admin()
+	s.check(s.there.CreateUser(ctx, client.UserSpec{Name: "mirror", Password: "password"}))
+	s.check(s.there.Admin().GrantRole(ctx, "mirror", client.RoleGrant{Role: "viewer"}))
+	s.request = client.MirrorRequest{
+		Name: "m", Credentials: &client.MirrorCredentials{Username: "mirror", Password: "password"},
+		MirrorSettings: client.MirrorSettings{Brokers: []string{s.from.Addr}, Security: client.MirrorSecurity{Mechanism: "PLAIN"}},
+	}
+	return s
+}
+
+func (s *standby) status() client.Mirror {
+	m, err := s.admin.Mirror(s.t.Context(), "m")
+	s.check(m, err)
+	return m
+}
+
+func (s *standby) awaitPoint() {
+	now := time.Now()
+	s.await("a point", func() bool { m := s.status(); return m.ConsistentAt.After(now) && m.CompleteAt.After(now) })
+}
+
+func (s *standby) takeOver() {
+	s.from.Stop()
+	s.await("the promotion", func() bool {
+		p, err := s.admin.PromoteMirror(s.t.Context(), client.PromoteRequest{MirrorTopics: client.MirrorTopics{Name: "m"}, Lost: true})
+		s.check(p, err)
+		return p.Done
+	})
+}
+
+func (s *standby) register(c *client.Client, field string) uint32 {
+	text := `{"type":"record","name":"Payment","fields":[{"name":"` + field + `","type":"long","default":0}]}`
+	v, err := c.Admin().Schemas().Register(s.t.Context(), client.SchemaProposal{Subject: "payments-value", Type: "AVRO", Text: text})
+	s.check(v, err)
+	return v.ID
+}
+
+func (s *standby) hasProblem(code string) bool {
+	all, err := s.admin.Problems(s.t.Context())
+	s.check(all, err)
+	return strings.Contains(fmt.Sprint(all), code+" ")
+}
+
+func withSecret(c *config.Config) {
+	c.Cluster.Auth = config.ClusterAuth{Enabled: true, SharedSecret: strings.Repeat("s", 32)}
+}
+
+const paymentPartitions = 6
+
+func TestAStandbyTakesOverUnderLagWithTheMeaningAndProtectionOfItsRecords(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	s, ctx := newStandby(t, kafkatest.StartCluster(t, withSecret)[0]), t.Context()
+	s.from.Topic("payments", paymentPartitions)
+	s.from.Do("POST /v1/topics/payments/options", `{"options":{"protected":"true"}}`).Want(204)
+	s.request.Rate = 200_000
+	s.check(s.admin.CreateMirror(ctx, s.request))
+	s.awaitPoint()
+
+	// Each transaction has a new schema, a new denial, and a record in each partition.
+	producer := s.from.Kafka(kgo.TransactionalID("payer"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	pay := func(n int) {
+		s.check(s.there.Admin().AddACLs(ctx, client.ACL{Principal: fmt.Sprint("User:intern-", n), Resource: "topic", Name: "payments", Operation: "read", Deny: true}))
+		value := append(binary.BigEndian.AppendUint32([]byte{0}, s.register(s.there, fmt.Sprint("field", n))), 0)
+		s.check(nil, producer.BeginTransaction())
+		for p := range int32(paymentPartitions) {
+			producer.Produce(ctx, &kgo.Record{Topic: "payments", Partition: p, Key: make([]byte, 3000*int(p+1)), Value: value}, nil)
+		}
+		s.check(nil, producer.Flush(ctx))
+		s.check(nil, producer.EndTransaction(ctx, kgo.TryCommit))
+	}
+	pay(1)
+	s.awaitPoint()
+	sent := 1
+	for ; s.status().Topics[0].Copied < 5*paymentPartitions || s.status().Topics[0].Lag == 0; sent++ {
+		pay(sent + 1)
+	}
+	s.takeOver()
+
+	counts := map[uint32]int{}
+	for p := range uint32(paymentPartitions) {
+		polled, err := s.here.Poll(ctx, client.PollRequest{Stream: galgo.NamedID("kafka"), Topic: galgo.NamedID("payments"), Partition: p, Count: 10_000})
+		s.check(polled, err)
+		for m := range polled.Messages() {
+			counts[binary.BigEndian.Uint32(m.Payload[1:])]++
+		}
+	}
+	for id, count := range counts {
+		s.to.Do(fmt.Sprint("GET /v1/schemas/", id), "").Want(200, fmt.Sprintf(`field%d\"`, id))
+		denials, err := s.admin.ACLs(ctx, fmt.Sprint("User:intern-", id))
+		if s.check(denials, err); count != paymentPartitions || len(denials) != 1 {
+			t.Errorf("transaction %d is here with %d records and %d denials", id, count, len(denials))
+		}
+	}
+	if id := s.register(s.here, "other"); len(counts) == 0 || id <= uint32(sent) {
+		t.Errorf("%d of %d transactions are here, and a new schema gets the id %d", len(counts), sent, id)
+	}
+	s.to.Do("DELETE /v1/topics/payments", "").Want(409, "protected")
+}
+
+func TestFinishedJobsStayFinishedInALargeQueue(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	const dead, accepted = 100_000, 100_000
+	s, ctx := newStandby(t, kafkatest.Start(t)), t.Context()
+	s.from.Topic("jobs", 1)
+	queue, producer := s.there.Queue("jobs", "work"), s.from.Kafka()
+	s.check(queue.Create(ctx, client.Beginning(), client.QueueOptions{Ordered: new(true), DeadLetterStopsKey: new(true)}))
+	for i := range dead + accepted {
+		producer.Produce(ctx, &kgo.Record{Topic: "jobs", Key: fmt.Append(nil, i), Value: []byte("v")}, nil)
+	}
+	s.check(nil, producer.Flush(ctx))
+	for done := 0; done < dead+accepted; {
+		jobs, err := queue.Receive(ctx, client.ReceiveOptions{Max: 1000, Wait: time.Second})
+		s.check(jobs, err)
+		acks := client.AckAll(jobs, client.AckAccept)
+		for i := range acks {
+			if jobs[i].Offset%2 == 0 {
+				acks[i].Action, acks[i].Reason = client.AckReject, fmt.Sprintf("%070d", jobs[i].Offset)
+			}
+		}
+		s.check(nil, queue.Acknowledge(ctx, acks))
+		done += len(jobs)
+	}
+	s.check(s.admin.CreateMirror(ctx, s.request))
+	s.await("the queue", func() bool {
+		m := s.status()
+		return len(m.Topics) > 0 && len(m.Topics[0].Queues) > 0 && !m.CompleteAt.IsZero()
+	})
+	if omissions := s.status().Omissions; len(omissions) > 0 {
+		t.Errorf("the standby lacks %+v", omissions)
+	}
+	s.takeOver()
+	info, err := s.here.Queue("jobs", "work").Describe(ctx)
+	if s.check(info, err); info.Counts.Dead != dead || info.Counts.Ready+info.Counts.Waiting != 0 {
+		t.Errorf("the queue has %+v", info.Counts)
+	}
+}
+
+func TestAMirrorThatCannotCarryAllIsRefusedOrUnhealthy(t *testing.T) {
+	t.Parallel()
+	s, ctx := newStandby(t, kafkatest.Start(t)), t.Context()
+	s.from.Topic("payments", 1)
+	s.register(s.there, "cents")
+	s.register(s.here, "account")
+	refuses := func(remedy string) {
+		t.Helper()
+		_, err := s.admin.CreateMirror(ctx, s.request)
+		if !strings.Contains(fmt.Sprint(err), remedy) {
+			t.Fatalf("got %v, want a refusal with %q", err, remedy)
+		}
+	}
+	refuses("--without schemas")
+	s.request.Without = []string{client.MirrorSchemas}
+	s.check(s.there.CreateUser(ctx, client.UserSpec{Name: "narrow", Password: "password"}))
+	s.check(s.there.Admin().GrantRole(ctx, "narrow", client.RoleGrant{Role: "consumer", Topics: []string{"payments"}}))
+	s.request.Credentials.Username = "narrow"
+	refuses("--without denials")
+	s.request.Without = append(s.request.Without, client.MirrorDenials)
+	s.check(s.admin.CreateMirror(ctx, s.request))
+	s.awaitPoint()
+	if s.hasProblem("mirror_lacking") {
+		t.Errorf("what was left out by name is a problem: %+v", s.status().Omissions)
+	}
+
+	s.check(s.there.Queue("payments", "hidden").Create(ctx, client.Beginning(), client.QueueOptions{}))
+	s.check(s.there.Admin().AddACLs(ctx, client.ACL{Principal: "User:narrow", Resource: "group", Name: "hidden", Operation: "describe"}))
+	s.await("the queue", func() bool { return len(s.status().Topics[0].Queues) > 0 })
+	s.check(s.there.Admin().RemoveACLs(ctx, client.ACL{Principal: "User:narrow", Resource: "group", Name: "hidden", Operation: "describe"}))
+	s.await("the problem", func() bool { return s.hasProblem("mirror_lacking") })
+	_, err := s.admin.PromoteMirror(ctx, client.PromoteRequest{MirrorTopics: client.MirrorTopics{Name: "m"}, Lost: true, DryRun: true})
+	if !strings.Contains(fmt.Sprint(err), "--force") {
+		t.Errorf("a takeover without the state of a queue gets %v", err)
+	}
+}
+
+func TestTheProtectionOfACopyFollowsChangesAndCanBeLifted(t *testing.T) {
+	t.Parallel()
+	s, ctx := newStandby(t, kafkatest.Start(t)), t.Context()
+	s.from.Topic("payments", 1)
+	s.from.Do("POST /v1/topics/payments/options", `{"options":{"protected":"true"}}`).Want(204)
+	s.check(s.admin.CreateMirror(ctx, s.request))
+	s.awaitPoint()
+	s.to.Do("DELETE /v1/topics/payments", "").Want(409, "protected")
+	deletion := client.MirrorDeletion{Name: "m", WithTopics: true}
+	if code, _ := galgo.CodeOf(s.admin.DeleteMirror(ctx, deletion)); code != galgo.CodeTopicProtected {
+		t.Errorf("the deletion of the mirror with its protected copy gets %v", code)
+	}
+	s.to.Do("POST /v1/topics/payments/options", `{"options":{"protected":"false"}}`).Want(204)
+	s.request.Rate = 1 << 30 // The mirror starts again, and reads all configs.
+	s.check(s.admin.UpdateMirror(ctx, s.request))
+	s.awaitPoint()
+	s.check(nil, s.admin.DeleteMirror(ctx, deletion))
+}

@@ -1,0 +1,123 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"galgo/internal/api/adminapi"
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/mirror/source"
+	"galgo/internal/sys/clock"
+)
+
+// Copier copies something that gives records their meaning or their protection. Its first call reads all of the source, and later
+// calls of Follow may find a change only after some time. One task uses it at a time, but one on each node.
+type Copier interface {
+	Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, from source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error)
+	// CatchUp copies what the records that the source has now need.
+	CatchUp(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, from source.Cluster) error
+}
+
+const (
+	// The paces are the least times between two looks of a node at the source. A registry of Confluent's kind takes several requests.
+	galgoPace = 100 * time.Millisecond
+	otherPace = 500 * time.Millisecond
+	// failedPauseMax keeps a failure from having a whole registry read again and again.
+	failedPauseMax = 3 * time.Second
+)
+
+// prerequisites makes records and points wait for the schemas and denials that the source had when they were read (M10). It is safe
+// for concurrent use, and one look at the source serves all who wait.
+type prerequisites struct {
+	*link
+	begun atomic.Uint64 // counts the looks
+
+	turn    *clock.Semaphore // for the following
+	copiers []Copier
+	failure error // of the last look
+	next    time.Time
+	backoff clock.Backoff
+}
+
+func newPrerequisites(l *link) *prerequisites {
+	return &prerequisites{link: l, turn: clock.NewSemaphore(l.Clock, 1), copiers: l.Copiers()}
+}
+
+// await returns the result of a look that has begun after the call, or the failure of a recent one.
+func (p *prerequisites) await(ctx context.Context) error {
+	earlier := p.begun.Load()
+	err := p.turn.Acquire(ctx, 1)
+	if err != nil {
+		return err
+	}
+	defer p.turn.Release(1)
+	pause := p.next.Sub(p.Clock.Now())
+	if p.begun.Load() > earlier || p.failure != nil && pause > 0 {
+		return p.failure
+	}
+	if pause > 0 && !clock.Sleep(ctx, p.Clock, min(pause, otherPace)) {
+		return ctx.Err()
+	}
+	p.look(ctx)
+	return p.failure
+}
+
+func (p *prerequisites) look(ctx context.Context) {
+	p.begun.Add(1)
+	pace := otherPace
+	if p.mirror.IsGalgo && p.settings.Registry == "" {
+		pace = galgoPace
+	}
+	p.next, p.failure = p.Clock.Now().Add(pace), nil
+	for _, c := range p.copiers {
+		err := c.CatchUp(ctx, p.mirror, p.settings, p.credentials, p.source)
+		if err != nil {
+			p.next, p.failure = p.Clock.Now().Add(p.backoff.Next(pace, failedPauseMax)), fmt.Errorf("records wait for their schemas and denials: %w", err)
+			return
+		}
+	}
+	p.backoff = clock.Backoff{}
+}
+
+// follow also copies what no record has asked for, and what the source has withdrawn.
+func (p *prerequisites) follow(ctx context.Context) ([]adminapi.MirrorOmission, error) {
+	err := p.turn.Acquire(ctx, 1)
+	if err != nil {
+		return nil, err
+	}
+	defer p.turn.Release(1)
+	return p.followWith(ctx, p.copiers, false)
+}
+
+func (l *link) followWith(ctx context.Context, copiers []Copier, dryRun bool) (omissions []adminapi.MirrorOmission, failures error) {
+	for _, e := range copiers {
+		some, err := e.Follow(ctx, l.mirror, l.settings, l.credentials, l.source, dryRun)
+		if err != nil && failures != nil { // A delay is shown as one line.
+			err = fmt.Errorf("%w. Also: %w", failures, err)
+		}
+		omissions, failures = append(omissions, some...), cmp.Or(err, failures)
+	}
+	return omissions, failures
+}
+
+// uncheckedOmissions says what a mirror from 0.5.0 lacks. They count as harmful only after the upgrade, whose steps wait for a
+// healthy cluster.
+func uncheckedOmissions(level schema.Level, m *mirrors.Mirror, s *adminapi.MirrorSettings) (omissions []adminapi.MirrorOmission) {
+	if s.Whole || m.Promoted {
+		return nil
+	}
+	reason := fmt.Sprintf("the mirror is from release 0.5.0, which copied these only on request; run galgo mirror update %s", m.Name)
+	if m.IsGalgo && s.Registry == "" {
+		omissions = append(omissions, adminapi.MirrorOmission{Kind: omittedSchema, Name: "*", Reason: reason, Harmful: level.Has(schema.WholeCopies)})
+	}
+	if !s.ACLs {
+		omissions = append(omissions, adminapi.MirrorOmission{Kind: omittedACL, Name: "denials", Reason: reason, Harmful: level.Has(schema.WholeCopies)})
+	}
+	return omissions
+}
+
+func isHarmful(o adminapi.MirrorOmission) bool { return o.Harmful }
