@@ -1,10 +1,12 @@
 package metadata
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
@@ -226,7 +228,7 @@ func (s *state) createRestoredTopic(stream Stream, e *RestoredTopic) error {
 	s.catalog.putStream(&stream)
 	s.catalog.putTopic(t)
 	cow.Set(&s.restore.topics, t.key(), struct{}{})
-	return nil
+	return s.carryDenials(topicname.Join(source.Stream, cmp.Or(source.Topic, e.Name)), topicname.Join(stream.Name, e.Name))
 }
 
 // restoringTopic returns a copy of a topic that is being restored.

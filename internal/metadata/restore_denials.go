@@ -13,6 +13,22 @@ func newRestoredDenials() cow.Map[uint32, *policy.PrincipalChange] {
 	return cow.NewSized[uint32](func(c *policy.PrincipalChange) int { return len(c.Append(nil)) })
 }
 
+// carryDenials gives a topic that is restored under another name the denials that this cluster has for its original.
+func (s *state) carryDenials(original, name string) error {
+	if s.restore.last.Whole() || original == name || !s.level.Has(schema.WholeCopies) {
+		return nil
+	}
+	for _, p := range slices.Collect(s.principals.Principals()) {
+		for denials := range slices.Chunk(p.DenialsForCopy(original, name, true), policy.ACLsPerChangeMax) {
+			err := s.addRestoredPrincipal(&policy.PrincipalChange{Name: p.Name, Add: denials})
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // noteDenials reduces a change to the denials that a principal lacks, and records them for undoDenials.
 func (rt *restoreTable) noteDenials(c *policy.PrincipalChange, p *policy.Principal) *policy.PrincipalChange {
 	added := slices.DeleteFunc(slices.Clone(c.Add), func(a policy.ACL) bool {

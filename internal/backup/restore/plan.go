@@ -28,6 +28,7 @@ type plan struct {
 	users      []metadata.RestoredUser
 	tokens     [][]metadata.RestoredToken // of each user
 	principals []policy.PrincipalChange
+	denials    []policy.PrincipalChange // of a stream or a topic
 	groups     []metadata.RestoredGroup
 	queues     []metadata.RestoredQueue
 	configs    []metadata.ConfigSet
@@ -101,6 +102,7 @@ func (p *planner) addStream(s versions[metadata.Stream]) error {
 	topics, err := selectByName(p.timeline.topics(s), "topic", p.source.Topic, p.source)
 	for _, t := range topics {
 		p.addTopic(name, t)
+		p.addDenials(s, t)
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"slices"
 	"testing"
 
 	"galgo"
@@ -27,5 +28,29 @@ func TestARestoreDropsNoDenial(t *testing.T) {
 	target.restore(metadata.RestoreSource{}, p, false)
 	if got := target.m.View().Principal("anna").ACLs; len(got) != 2 {
 		t.Errorf("restored %v", got)
+	}
+}
+
+func TestACopyUnderAnotherNameGetsTheDenialsOfThenAndOfNow(t *testing.T) {
+	c := newCatalog(t, "root")
+	c.create("orders", 1)
+	deny := func(user, name string, prefixed bool) policy.PrincipalChange {
+		return policy.PrincipalChange{Name: user, Add: []policy.ACL{{Resource: policy.ACLOnTopic, Name: name, Prefixed: prefixed, Operation: policy.ACLRead, Deny: true}}}
+	}
+	c.logged(schema.OperationAlterPrincipal, deny("then", "shop.orders", false))
+	c.logged(schema.OperationAlterPrincipal, deny("other", "shop.other", false))
+	line := timeline{from: c.backup()}
+	c.logged(schema.OperationAlterPrincipal, policy.PrincipalChange{Name: "then", Remove: deny("then", "shop.orders", false).Add})
+	c.logged(schema.OperationAlterPrincipal, deny("now", "shop.o", true))
+	source := metadata.RestoreSource{Stream: "shop", Topic: "orders", AsStream: "shop", AsTopic: "copy"}
+	p, err := newPlan(line, &source, c.m.View())
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.restore(source, p, true)
+	for user, want := range map[string]bool{"then": true, "now": true, "other": false} {
+		if got := slices.Contains(c.m.View().Principal(user).ACLs, deny(user, "shop.copy", false).Add[0]); got != want {
+			t.Errorf("%s is denied the copy: %t", user, got)
+		}
 	}
 }

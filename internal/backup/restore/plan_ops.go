@@ -55,6 +55,9 @@ func (p *plan) ops(number uint64) (ops []metadata.RestoreOp) {
 	for queues := range slices.Chunk(p.queues, most) {
 		add(metadata.RestoreBatch{Queues: queues})
 	}
+	for denials := range slices.Chunk(p.denials, 1) { // Last, because a raise of the level in the middle of a restore adds them.
+		add(metadata.RestoreBatch{Principals: denials})
+	}
 	return append(ops, metadata.RestoreOp{Step: metadata.RestoreImport, Number: number, Index: uint64(len(ops))})
 }
 
