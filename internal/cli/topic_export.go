@@ -67,7 +67,12 @@ func (f *exportFlags) run(ctx context.Context, e *env, args []string) error {
 		if x.plan, err = planExport(ctx, x.topic); err != nil {
 			return err
 		}
+		x.meaning, err = newTopicMeaning(ctx, x.topic)
+		if err == nil {
+			x.plan.exportedProtection, err = x.meaning.protection(ctx)
+		}
 		switch {
+		case err != nil:
 		case file == "" && isTerminal(e.program.Stdout):
 			err = x.write(ctx, escape.JSON(e.program.Stdout))
 		case file == "":
@@ -125,6 +130,7 @@ type exporter struct {
 	begun    bool // the output has the first line
 	out      *json.Encoder
 	progress progressLines
+	meaning  *topicMeaning
 }
 
 func (x *exporter) writeFile(ctx context.Context, name string) (err error) {
@@ -265,6 +271,10 @@ func (x *exporter) writeSome(ctx context.Context, r *offsetRange) error {
 				return err
 			}
 		}
+		err := x.writeSchemas(ctx, &m)
+		if err != nil {
+			return err
+		}
 		x.encoder.decode(r.Partition, &m)
 		if err := x.out.Encode(x.encoder.exported(&m)); err != nil {
 			return err
@@ -273,6 +283,14 @@ func (x *exporter) writeSome(ctx context.Context, r *offsetRange) error {
 	}
 	x.progress.add(b.Len())
 	return nil
+}
+
+func (x *exporter) writeSchemas(ctx context.Context, m *galgo.Message) error {
+	schemas, err := x.meaning.newSchemasOf(ctx, m)
+	for i := 0; i < len(schemas) && err == nil; i++ {
+		err = x.out.Encode(exportMarker{Schema: &schemas[i]})
+	}
+	return err
 }
 
 func newerMessage(r *offsetRange, offset uint64) error {

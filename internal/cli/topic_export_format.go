@@ -17,7 +17,9 @@ type exportMarker struct {
 	Begin    *exportPlan  `json:"galgo_export,omitempty"`
 	Removed  *offsetRange `json:"galgo_export_removed,omitempty"`
 	Extended *offsetRange `json:"galgo_export_extended,omitempty"`
-	End      bool         `json:"galgo_export_end,omitempty"`
+	// Schema comes before the first message with its id.
+	Schema *exportedSchema `json:"galgo_export_schema,omitempty"`
+	End    bool            `json:"galgo_export_end,omitempty"`
 }
 
 // exportPlan lists the offsets in an export. While an export is written or read, it lists the
@@ -28,6 +30,7 @@ type exportPlan struct {
 	Topic      string        `json:"topic"`
 	CreatedAt  string        `json:"created_at"` // distinguishes the topic from a recreated one
 	Partitions []offsetRange `json:"partitions"` // by id
+	exportedProtection
 }
 
 // offsetRange is the offsets [First, End) of a partition.

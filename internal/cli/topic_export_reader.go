@@ -26,6 +26,8 @@ type exportReader struct {
 	name  string
 	in    input.Reader
 	lines messageline.Reader
+	// onMarker may refuse a marker that is valid. It may be nil.
+	onMarker func(exportMarker) error
 
 	plan     *exportPlan // nil without markers
 	ended    bool
@@ -109,7 +111,11 @@ func (r *exportReader) decode(line []byte) (messageline.Line, error) {
 		if d.DisallowUnknownFields(); d.Decode(&m) != nil || m == (exportMarker{}) {
 			return l, errors.New("this marker of an export is corrupt, or comes from a later release")
 		}
-		return l, r.mark(m)
+		err = r.mark(m)
+		if err == nil && r.onMarker != nil {
+			err = r.onMarker(m)
+		}
+		return l, err
 	case l.KeyDropped:
 		return l, errors.New(`"key" is stored among the headers, and these are not a list; remove one or the other`)
 	case r.plan != nil:
@@ -127,6 +133,8 @@ func (r *exportReader) mark(m exportMarker) error {
 		return r.plan.check()
 	case r.plan == nil:
 		return errors.New("the beginning of this export is missing; " + hintEdited)
+	case m.Schema != nil:
+		return nil
 	case m.Removed != nil:
 		return r.plan.take(*m.Removed)
 	case m.Extended != nil:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -22,6 +23,7 @@ type importFlags struct {
 	from           []uint
 	partition      int64
 	encoding       input.Encoding
+	without        []string
 }
 
 func topicImportCommand() *command {
@@ -34,7 +36,8 @@ json. They keep their partition, order, id, origin time, key, payload and header
 It also reads the JSON of rpk topic consume and of kcat -J.
 With --by-key the key chooses the partition instead, as in galgo produce.
 A FILE is checked before anything is sent.
-The topic must exist, and be empty unless --append is given.
+The topic must exist, and be empty unless --append is given. It must have the
+schemas, the denials and the protection that an export names.
 
 After any interruption, run it again with --resume and the same input. It reads
 what the topic has, and sends the rest.`,
@@ -47,6 +50,7 @@ what the topic has, and sends the rest.`,
 			fs.UintSliceVar(&f.from, "from-offsets", nil, "with --resume: where an import with --append began in each partition, as it has printed")
 			fs.Int64Var(&f.partition, "partition", -1, "send all messages to this partition")
 			fs.BoolVar(&f.byKey, "by-key", false, "send each message to the partition of its key, by the topic's key hash")
+			fs.StringSliceVar(&f.without, "without", nil, "what the topic may lack of the exported one: schemas, denials or protected, separated by commas")
 			fs.Var(&f.encoding, "encoding", input.EncodingUsage)
 		},
 		run: f.run,
@@ -59,6 +63,8 @@ func (f *importFlags) run(ctx context.Context, e *env, args []string) error {
 		return usagef("--resume with --append needs the --from-offsets that the first run has printed: they are the only record of where that run began")
 	case f.from != nil && !f.resume:
 		return usagef("--from-offsets needs --resume")
+	case slices.ContainsFunc(f.without, func(part string) bool { return !slices.Contains(carriedParts, part) }):
+		return usagef("--without %s: want schemas, denials or protected", strings.Join(f.without, ","))
 	case f.byKey && f.partition >= 0:
 		return usagef("--by-key and --partition exclude each other")
 	case f.partition < -1 || f.partition > 1<<32-1:
@@ -94,6 +100,7 @@ type importer struct {
 	passed     uint64 // messages that the topic had already
 	misplaced  uint64 // messages that are not in the partition of their key
 	progress   progressLines
+	meaning    *topicMeaning
 	merged     mergedKeys // only with --by-key, for a compacted topic
 }
 
@@ -115,7 +122,7 @@ func (m *importer) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.keyHash = ref.KeyHash
+	m.keyHash, m.meaning = ref.KeyHash, &topicMeaning{topic: m.topic, name: ref.Name}
 	if m.byKey {
 		if err := ref.KeyHash.CheckPlaces(ref.Partitions); err != nil {
 			return err
@@ -170,6 +177,7 @@ func (m *importer) readFile(ctx context.Context, name string) error {
 		return usagef("FILE %s is a directory", name)
 	case info.Mode().IsRegular():
 		r, checked := newExportReader(f, input.Options{Name: name, Encoding: m.encoding}), progressLines{e: m.e, verb: "Checking"}
+		r.onMarker = m.checkMarker(ctx)
 		err := r.each(func(message inputMessage) error {
 			if r.messages%sendBatchMessages == 0 {
 				checked.add(sendBatchMessages)
@@ -196,6 +204,7 @@ func (m *importer) read(ctx context.Context, name string, from io.Reader) error 
 	in := interruptible(ctx, from)
 	defer in.Close()
 	r := newExportReader(in, input.Options{Name: name, Encoding: m.encoding, Note: func(s string) { m.e.say("%s", s) }})
+	r.onMarker = m.checkMarker(ctx)
 	sendFailed := false
 	err := r.each(func(message inputMessage) error {
 		if r.plan != nil && r.messages == 1 && m.progress.total == 0 {

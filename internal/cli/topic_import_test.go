@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"galgo/client"
 	"galgo/internal/node"
 	"galgo/internal/storage/disk"
 	"galgo/internal/testutil/testenv"
@@ -175,4 +176,34 @@ func TestResumeWaitsForTheBatchInFlight(t *testing.T) {
 		t.Errorf("exit %d, %s", r.status, r.stderr)
 	}
 	x.wantCopy()
+}
+
+func TestAnImportNeedsTheMeaningAndTheProtectionOfItsExport(t *testing.T) {
+	t.Parallel()
+	there, here := newCopying(t), newCopying(t)
+	register := func(x *copying, subject, fields string) {
+		_, err := x.client.Admin().Schemas().Register(t.Context(), client.SchemaProposal{Subject: subject, Type: "AVRO", Text: `{"type":"record","name":"Payment","fields":[` + fields + `]}`})
+		noError(t, err)
+	}
+	const account, cents = `{"name":"account","type":"long"}`, `{"name":"cents","type":"long"}`
+	register(there, "s.from-value", account+","+cents)
+	there.pipe(`{"account":7,"cents":1250}`, "produce s.from", ExitOK, "")
+	there.must("topic update s.from --set protected=true")
+	there.must("acl add intern read --topic s.from --deny")
+	export := there.must("topic export s from").stdout
+
+	there.pipe(export, "topic import s to", ExitError, "--set protected=true")
+	there.must("topic update s.to --set protected=true")
+	there.pipe(export, "topic import s to", ExitError, "User:intern may not read the exported topic")
+	there.must("acl add intern read --topic s.to --deny")
+	there.pipe(export, "topic import s to", ExitOK, "")
+
+	const elsewhere = "topic import s to --without protected,denials"
+	here.pipe(export, elsewhere, ExitError, "you can read no such schema here")
+	register(here, "s.to-value", cents+","+account)
+	here.pipe(export, elsewhere, ExitError, "would be read wrongly")
+	if got := here.messages("to"); len(got) != 0 {
+		t.Errorf("refused imports have left %q", got)
+	}
+	here.pipe(export, elsewhere+",schemas", ExitOK, "")
 }

@@ -75,6 +75,16 @@ func CutID(data []byte) (id uint32, guid [16]byte, rest []byte, ok bool) {
 	return 0, guid, nil, false
 }
 
+// RefIn returns how a record names the schema of its key or its value. It has no Topic, and is without an id and a GUID if it names none.
+func RefIn(r *galgo.Record, isKey bool) Ref {
+	ref, data := Ref{IsKey: isKey}, r.Value
+	if isKey {
+		data = r.Key
+	}
+	ref.cut(r.Header(RefHeader(isKey)), data)
+	return ref
+}
+
 // cut sets the id or the GUID, from the header or else from the data. Serializers write a GUID only into the header.
 func (r *Ref) cut(header, data []byte) (_ afterRef, named bool) {
 	if r.ID, r.GUID, header, named = CutID(header); named {

@@ -1,0 +1,168 @@
+package cli
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"galgo"
+	"galgo/client"
+	"galgo/internal/cli/escape"
+	"galgo/internal/message/payload"
+	"galgo/internal/message/record"
+	"galgo/internal/metadata/policy"
+)
+
+// An export names what gives its messages their meaning and their protection, and an import refuses a topic that lacks it.
+
+var carriedParts = []string{client.MirrorSchemas, client.MirrorDenials, client.MirrorProtected}
+
+// exportedProtection is a part of the first line of an export.
+type exportedProtection struct {
+	Protected bool `json:"protected,omitempty"`
+	// Denied has the principals that are denied reads, as far as the user may list ACLs.
+	Denied []string `json:"denied_readers,omitempty"`
+}
+
+// exportedSchema says what an id in the keys or the values means.
+type exportedSchema struct {
+	ID      uint32 `json:"id"`
+	IsKey   bool   `json:"is_key,omitempty"`
+	Subject string `json:"subject"`
+	Version uint32 `json:"version"`
+	Sum     string `json:"sha256"` // of its type, its text and those that it imports
+}
+
+// topicMeaning looks these up for one topic.
+type topicMeaning struct {
+	topic partitionRef
+	name  string
+
+	seen    map[payload.Ref]bool
+	lastID  uint32 // no schema has a higher one
+	decoder record.Decoder
+}
+
+func newTopicMeaning(ctx context.Context, topic partitionRef) (*topicMeaning, error) {
+	ref, err := topic.client.FindTopicIn(ctx, topic.stream, topic.topic)
+	return &topicMeaning{topic: topic, name: ref.Name, seen: map[payload.Ref]bool{}, lastID: math.MaxUint32}, err
+}
+
+// isHidden reports whether a server does not tell this user, or is Apache Iggy.
+func isHidden(err error) bool {
+	code, _ := galgo.CodeOf(err)
+	return code == galgo.CodeUnauthorized || code == galgo.CodeInvalidCommand || code == galgo.CodeFeatureUnavailable
+}
+
+func (t *topicMeaning) protection(ctx context.Context) (p exportedProtection, _ error) {
+	d, err := t.topic.client.Topic(ctx, t.topic.stream, t.topic.topic)
+	if err != nil {
+		return p, err
+	}
+	p.Protected = isOn(d.Topic, galgo.OptionProtected)
+	acls, err := t.topic.client.Admin().ACLs(ctx, "")
+	if isHidden(err) {
+		return p, nil
+	}
+	for _, a := range acls {
+		deniesReads := a.Deny && a.Resource == "topic" && (strings.EqualFold(a.Operation, "read") || strings.EqualFold(a.Operation, "all"))
+		if deniesReads && (policy.ACL{Name: a.Name, Prefixed: a.Prefixed}).Matches(t.name) {
+			p.Denied = append(p.Denied, a.Principal)
+		}
+	}
+	slices.Sort(p.Denied)
+	p.Denied = slices.Compact(p.Denied)
+	return p, err
+}
+
+// schemaOf returns nil if the id means nothing for this user.
+func (t *topicMeaning) schemaOf(ctx context.Context, ref payload.Ref) (*exportedSchema, error) {
+	registry := t.topic.client.Admin().Schemas()
+	found, err := registry.OfRecord(ctx, client.RecordSchemaRequest{Topic: t.name, IsKey: ref.IsKey, ID: ref.ID})
+	if err == nil && found.Schema == nil {
+		t.lastID = found.LastID
+		found.Schema = new(client.Schema)
+		*found.Schema, err = registry.ByID(ctx, ref.ID, "") // A deserializer takes the schema of any topic.
+	}
+	code, _ := galgo.CodeOf(err)
+	switch {
+	case isHidden(err) || code == galgo.CodeResourceNotFound:
+		return nil, nil
+	case err != nil:
+		return nil, fmt.Errorf("look up the schema with the id %d: %w", ref.ID, err)
+	}
+	s, sum := found.Schema, sha256.New()
+	fmt.Fprintf(sum, "%q %q %q", s.Type, s.Text, s.Imports)
+	return &exportedSchema{ref.ID, ref.IsKey, s.Subject, s.Version, fmt.Sprintf("%x", sum.Sum(nil))}, nil
+}
+
+// newSchemasOf returns the schemas of a message that no earlier one has had.
+func (t *topicMeaning) newSchemasOf(ctx context.Context, m *galgo.Message) (schemas []exportedSchema, _ error) {
+	var r galgo.Record
+	t.decoder.Decode(*m, &r)
+	for _, isKey := range []bool{true, false} {
+		ref := payload.RefIn(&r, isKey)
+		if ref.ID == 0 || ref.ID > t.lastID || t.seen[ref] {
+			continue
+		}
+		t.seen[ref] = true
+		s, err := t.schemaOf(ctx, ref)
+		if err != nil {
+			return nil, err
+		}
+		if s != nil {
+			schemas = append(schemas, *s)
+		}
+	}
+	return schemas, nil
+}
+
+// checkMarker returns the exportReader.onMarker of an import.
+func (m *importer) checkMarker(ctx context.Context) func(exportMarker) error {
+	return func(marker exportMarker) error {
+		switch {
+		case marker.Begin != nil:
+			return m.checkProtection(ctx, marker.Begin.exportedProtection)
+		case marker.Schema != nil && !slices.Contains(m.without, client.MirrorSchemas):
+			return m.checkSchema(ctx, marker.Schema)
+		}
+		return nil
+	}
+}
+
+func (m *importer) checkProtection(ctx context.Context, want exportedProtection) error {
+	if !want.Protected && len(want.Denied) == 0 {
+		return nil
+	}
+	has, err := m.meaning.protection(ctx)
+	topic := shellWord(m.meaning.name)
+	lacking := slices.DeleteFunc(slices.Clone(want.Denied), func(principal string) bool { return slices.Contains(has.Denied, principal) })
+	switch {
+	case err != nil:
+		return err
+	case want.Protected && !has.Protected && !slices.Contains(m.without, client.MirrorProtected):
+		return fmt.Errorf("the exported topic is protected, and this one is not; run galgo topic update %s --set protected=true, or give --without protected", topic)
+	case len(lacking) > 0 && !slices.Contains(m.without, client.MirrorDenials):
+		return fmt.Errorf("%s may not read the exported topic, and no denial that you can see keeps them from this one; run galgo acl add USER read --topic %s --deny for each, or give --without denials",
+			escape.Text(strings.Join(lacking, ", ")), topic)
+	}
+	return nil
+}
+
+func (m *importer) checkSchema(ctx context.Context, want *exportedSchema) error {
+	has, err := m.meaning.schemaOf(ctx, payload.Ref{ID: want.ID, IsKey: want.IsKey})
+	const remedy = "copy the schemas first with galgo schema copy, or give --without schemas"
+	switch {
+	case err != nil:
+		return err
+	case has == nil:
+		return fmt.Errorf("the messages have the schema id %d, version %d of subject %q, and you can read no such schema here; %s", want.ID, want.Version, want.Subject, remedy)
+	case has.Sum != want.Sum:
+		return fmt.Errorf("the messages have the schema id %d, version %d of subject %q, but here that is another schema, version %d of subject %q, so they would be read wrongly; %s",
+			want.ID, want.Version, want.Subject, has.Version, has.Subject, remedy)
+	}
+	return nil
+}
