@@ -69,7 +69,10 @@ func (a *mirrorAdmin) act(ctx context.Context) {
 	}
 	if _, exists := a.w.model.metadata.View().Mirrors().Named(mirrorName); !exists {
 		if a.finished = a.caughtUp; !a.finished {
-			root, _ := a.w.model.metadata.View().User(galgo.NumericID(metadata.RootUser))
+			root, exists := a.w.model.metadata.View().User(galgo.NumericID(metadata.RootUser))
+			if !exists {
+				return
+			}
 			plan, err := a.node.parts.Mirrors.Create(ctx, root.Actor(), a.request(false))
 			a.note("create", plan, err)
 		}
