@@ -82,14 +82,10 @@ func (f *problemFinder) examine() *problem.Report {
 	n.broker.CheckQueues(f.work, &x.List)
 	n.broker.CheckKeyPlaces(f.work, &x.List)
 	if n.cfg.Store.URL != "" {
-		interval := n.cfg.Backup.Interval
 		if !backup.IsScheduled(x.view) {
 			f.unscheduled.Store(time.Now().UnixNano())
 		}
-		if time.Since(time.Unix(0, f.unscheduled.Load())) < problem.BackupGrace { // The first backup after that needs its time.
-			interval = 0
-		}
-		x.CheckBackups(x.view.Backups(), interval, f.started, time.Now())
+		x.CheckBackups(x.view.Backups(), n.cfg.Backup.Interval, f.started, time.Unix(0, f.unscheduled.Load()), time.Now())
 	}
 	if left := n.backups.scheduler.Left(); left != nil {
 		x.CheckLeftSeries(left.Reason, time.Since(left.At))

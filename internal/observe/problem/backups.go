@@ -12,12 +12,13 @@ const (
 	BackupGrace          = 30 * time.Minute
 )
 
-// CheckBackups is for a node that has a store. An interval of 0 means that backups are made only on request.
-func (l *List) CheckBackups(b metadata.Backups, interval time.Duration, started, now time.Time) {
+// CheckBackups is for a node that has a store. An interval of 0 means that backups are made only on request. idle is the
+// last time at which the cluster had nothing to back up.
+func (l *List) CheckBackups(b metadata.Backups, interval time.Duration, started, idle, now time.Time) {
 	newest, exists := b.Newest()
 	age, allowed := now.Sub(time.UnixMicro(int64(newest.Time))), backupIntervalsAlarm*interval+BackupGrace
 	switch {
-	case interval == 0:
+	case interval == 0, now.Sub(idle) < BackupGrace: // The first backup after that needs its time.
 	case exists && age > allowed:
 		l.Add(BackupOverdue, "", "the newest backup is %v old, and backup.interval is %v", age.Round(time.Minute), interval)
 	case !exists && now.Sub(started) > allowed:

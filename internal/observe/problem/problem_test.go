@@ -22,17 +22,20 @@ func TestProblemsOfBackups(t *testing.T) {
 	for name, c := range map[string]struct {
 		backups          metadata.Backups
 		interval, uptime time.Duration
+		inUse            time.Duration
 		want             string
 	}{
-		"in time":         {made(time.Hour), interval, now, ""},
-		"overdue":         {made(61 * time.Minute), interval, time.Minute, "backup_overdue: the newest backup is 1h1m0s old, and backup.interval is 10m0s"},
-		"only on request": {made(now / 2), 0, now, ""},
-		"just started":    {metadata.Backups{}, interval, time.Hour, ""},
-		"never made":      {metadata.Backups{}, interval, 2 * time.Hour, "backup_overdue: there is no complete backup"},
-		"failed":          {failed, interval, now, "backup_failed: the last backup has failed: the store is full"},
+		"in time":         {made(time.Hour), interval, now, now, ""},
+		"overdue":         {made(61 * time.Minute), interval, time.Minute, now, "backup_overdue: the newest backup is 1h1m0s old, and backup.interval is 10m0s"},
+		"only on request": {made(now / 2), 0, now, now, ""},
+		"just started":    {metadata.Backups{}, interval, time.Hour, now, ""},
+		"never made":      {metadata.Backups{}, interval, 2 * time.Hour, now, "backup_overdue: there is no complete backup"},
+		"long empty":      {made(now / 2), interval, now, 29 * time.Minute, ""},
+		"in use again":    {made(2 * time.Hour), interval, now, 30 * time.Minute, "backup_overdue: the newest backup is 2h0m0s old, and backup.interval is 10m0s"},
+		"failed":          {failed, interval, now, now, "backup_failed: the last backup has failed: the store is full"},
 	} {
 		var l List
-		l.CheckBackups(c.backups, c.interval, time.UnixMicro(int64(ago(c.uptime))), time.UnixMicro(int64(ago(0))))
+		l.CheckBackups(c.backups, c.interval, time.UnixMicro(int64(ago(c.uptime))), time.UnixMicro(int64(ago(c.inUse))), time.UnixMicro(int64(ago(0))))
 		got := ""
 		for _, p := range l {
 			got += p.Code + ": " + p.Reason
