@@ -91,10 +91,16 @@ func TestAChangeOfPartitionsReordersNoPipelinedJobs(t *testing.T) {
 	last := int64(0)
 	for i, response := range responses {
 		got := producedIn(response())
-		if err := kerr.ErrorForCode(got.ErrorCode); kerr.IsRetriable(err) || err == nil && got.BaseOffset <= last {
+		err := kerr.ErrorForCode(got.ErrorCode)
+		if err != nil && !errors.Is(err, kerr.InvalidRecord) || err == nil && got.BaseOffset <= last {
 			t.Fatalf("job %d gets offset %d after %d: %v", i, got.BaseOffset, last, err)
 		}
 		last = max(last, got.BaseOffset)
 	}
-	grown()
+	// Only those are refused that were on their way for longer than the topic was held.
+	refusal := kerr.ErrorForCode(grown().(*kmsg.CreatePartitionsResponse).Topics[0].ErrorCode)
+	got := producedIn(sender.Ask(job))
+	if kerr.IsRetriable(refusal) || refusal != nil && last == 0 || got.ErrorCode != 0 || got.BaseOffset <= last {
+		t.Errorf("the change gets %v after %d jobs, and the next job offset %d with code %d", refusal, last, got.BaseOffset, got.ErrorCode)
+	}
 }
