@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/api/topicname"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
@@ -48,4 +49,9 @@ func (c *Client) FindTopicIn(ctx context.Context, stream, topic galgo.Identifier
 	}
 	ref.Name = topicname.Of(ref.Stream, ref.Topic, topicname.NewID(t.CreatedAt, ref.StreamID, ref.TopicID))
 	return ref, nil
+}
+
+// HasReadDenials reports whether an ACL denies anybody the reads of a topic. Unlike ACLs, it needs only a permission on that topic.
+func (a Admin) HasReadDenials(ctx context.Context, stream, topic galgo.Identifier) (bool, error) {
+	return ask[bool](ctx, a.c, "ask for the denials of the topic", adminapi.HasReadDenials, adminapi.TopicOfStream{Stream: stream, Topic: topic})
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -23,11 +24,12 @@ var carriedParts = []string{client.MirrorSchemas, client.MirrorDenials, client.M
 // exportedProtection is a part of the first line of an export.
 type exportedProtection struct {
 	Protected bool `json:"protected,omitempty"`
-	// Denied has the principals that are denied reads, as far as the user may list ACLs.
-	Denied []string `json:"denied_readers,omitempty"`
+	// Denied has the principals that are denied reads. DeniedHidden means that there are some, but the user may not list ACLs.
+	Denied       []string `json:"denied_readers,omitempty"`
+	DeniedHidden bool     `json:"denied_readers_hidden,omitempty"`
 }
 
-// exportedSchema says what an id in the keys or the values means.
+// exportedSchema says what an id in the keys or the values means. One that the user may not read has no subject and no sum.
 type exportedSchema struct {
 	ID      uint32 `json:"id"`
 	IsKey   bool   `json:"is_key,omitempty"`
@@ -65,6 +67,9 @@ func (t *topicMeaning) protection(ctx context.Context) (p exportedProtection, _ 
 	p.Protected = isOn(d.Topic, galgo.OptionProtected)
 	acls, err := t.topic.client.Admin().ACLs(ctx, "")
 	if isHidden(err) {
+		p.DeniedHidden, err = t.topic.client.Admin().HasReadDenials(ctx, t.topic.stream, t.topic.topic)
+	}
+	if isHidden(err) {
 		return p, nil
 	}
 	for _, a := range acls {
@@ -78,7 +83,7 @@ func (t *topicMeaning) protection(ctx context.Context) (p exportedProtection, _ 
 	return p, err
 }
 
-// schemaOf returns nil if the id means nothing for this user.
+// schemaOf returns nil if the id means nothing.
 func (t *topicMeaning) schemaOf(ctx context.Context, ref payload.Ref) (*exportedSchema, error) {
 	registry := t.topic.client.Admin().Schemas()
 	found, err := registry.OfRecord(ctx, client.RecordSchemaRequest{Topic: t.name, IsKey: ref.IsKey, ID: ref.ID})
@@ -89,6 +94,8 @@ func (t *topicMeaning) schemaOf(ctx context.Context, ref payload.Ref) (*exported
 	}
 	code, _ := galgo.CodeOf(err)
 	switch {
+	case code == galgo.CodeUnauthorized:
+		return &exportedSchema{ID: ref.ID, IsKey: ref.IsKey}, nil
 	case isHidden(err) || code == galgo.CodeResourceNotFound:
 		return nil, nil
 	case err != nil:
@@ -134,6 +141,9 @@ func (m *importer) checkMarker(ctx context.Context) func(exportMarker) error {
 }
 
 func (m *importer) checkProtection(ctx context.Context, want exportedProtection) error {
+	if want.DeniedHidden && !slices.Contains(m.without, client.MirrorDenials) {
+		return errors.New("the exported topic is denied to users whom its exporter may not list; export it as a user with the role viewer, or deny them this topic and give --without denials")
+	}
 	if !want.Protected && len(want.Denied) == 0 {
 		return nil
 	}
@@ -158,7 +168,9 @@ func (m *importer) checkSchema(ctx context.Context, want *exportedSchema) error 
 	switch {
 	case err != nil:
 		return err
-	case has == nil:
+	case want.Sum == "":
+		return fmt.Errorf("the messages have the schema id %d, which their exporter may not read, so here it may mean another schema; export them as a user with the role viewer, or give --without schemas", want.ID)
+	case has == nil || has.Sum == "":
 		return fmt.Errorf("the messages have the schema id %d, version %d of subject %q, and you can read no such schema here; %s", want.ID, want.Version, want.Subject, remedy)
 	case has.Sum != want.Sum:
 		return fmt.Errorf("the messages have the schema id %d, version %d of subject %q, but here that is another schema, version %d of subject %q, so they would be read wrongly; %s",

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"galgo"
 	"galgo/client"
 	"galgo/internal/node"
 	"galgo/internal/storage/disk"
@@ -206,4 +207,19 @@ func TestAnImportNeedsTheMeaningAndTheProtectionOfItsExport(t *testing.T) {
 		t.Errorf("refused imports have left %q", got)
 	}
 	here.pipe(export, elsewhere+",schemas", ExitOK, "")
+}
+
+func TestAnExportSaysWhatItsUserMayNotSee(t *testing.T) {
+	t.Parallel()
+	x := newCopying(t)
+	v, err := x.client.Admin().Schemas().Register(t.Context(), client.SchemaProposal{Subject: "shop.Payment", Type: "AVRO", Text: `"long"`})
+	noError(t, err)
+	x.fill(0, galgo.Message{Payload: []byte{0, 0, 0, 0, byte(v.ID), 2}})
+	x.must("user create reader password")
+	x.must("user grant reader consumer s.from")
+	const export = "topic export s from -u reader --password password"
+	x.pipe(x.must(export).stdout, "topic import s to", ExitError, "which their exporter may not read")
+	x.must("acl add intern read --topic s.from --deny")
+	x.pipe(x.must(export).stdout, "topic import s to --without schemas", ExitError, "whom its exporter may not list")
+	x.pipe(x.must(export).stdout, "topic import s to --without schemas,denials", ExitOK, "")
 }

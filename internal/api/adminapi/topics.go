@@ -24,6 +24,15 @@ var (
 // ListKeepingUnread returns the full names of the topics whose retention keeps unread messages.
 var ListKeepingUnread = define[None, []string](Call{Command: 9147, Name: "topic.keeping_unread"})
 
+// HasReadDenials reports whether an ACL denies anybody the reads of a topic. Any permission on the topic is enough.
+var HasReadDenials = define[TopicOfStream, bool](Call{Command: 9157, Name: "topic.has_read_denials"})
+
+// TopicOfStream names a topic.
+type TopicOfStream struct {
+	Stream galgo.Identifier `json:"stream"`
+	Topic  galgo.Identifier `json:"topic"`
+}
+
 // TopicDeclaration describes a new topic. A number of -1 stands for the default.
 type TopicDeclaration struct {
 	Configs    map[string]string `json:"configs"`

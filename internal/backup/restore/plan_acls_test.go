@@ -39,6 +39,8 @@ func TestACopyUnderAnotherNameGetsTheDenialsOfThenAndOfNow(t *testing.T) {
 	}
 	c.logged(schema.OperationAlterPrincipal, deny("then", "shop.orders", false))
 	c.logged(schema.OperationAlterPrincipal, deny("other", "shop.other", false))
+	ofSchema := policy.ACL{Resource: policy.ACLOnSubject, Name: "shop.orders-value", Operation: policy.ACLRead, Deny: true}
+	c.logged(schema.OperationAlterPrincipal, policy.PrincipalChange{Name: "other", Add: []policy.ACL{ofSchema}})
 	line := timeline{from: c.backup()}
 	c.logged(schema.OperationAlterPrincipal, policy.PrincipalChange{Name: "then", Remove: deny("then", "shop.orders", false).Add})
 	c.logged(schema.OperationAlterPrincipal, deny("now", "shop.o", true))
@@ -48,6 +50,10 @@ func TestACopyUnderAnotherNameGetsTheDenialsOfThenAndOfNow(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.restore(source, p, true)
+	ofSchema.Name = "shop.copy-value"
+	if !slices.Contains(c.m.View().Principal("other").ACLs, ofSchema) {
+		t.Error("the subject of the copy lacks its denial")
+	}
 	for user, want := range map[string]bool{"then": true, "now": true, "other": false} {
 		if got := slices.Contains(c.m.View().Principal(user).ACLs, deny(user, "shop.copy", false).Add[0]); got != want {
 			t.Errorf("%s is denied the copy: %t", user, got)

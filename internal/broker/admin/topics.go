@@ -93,6 +93,20 @@ func (c Caller) trimPartition(r adminapi.Trim) (first uint64, _ error) {
 }
 
 // listKeepingUnread has only the topics that the user may see.
+func (c Caller) hasReadDenials(r adminapi.TopicOfStream) (bool, galgo.Code) {
+	e, code := broker.FindTopic(c.View(), c.Session(), r.Stream, r.Topic)
+	if code != galgo.CodeOK {
+		return false, code
+	}
+	name := e.FullName()
+	for p := range c.View().Principals() {
+		if slices.ContainsFunc(p.ACLs, func(a policy.ACL) bool { return a.DeniesReadsOf(name) }) {
+			return true, galgo.CodeOK
+		}
+	}
+	return false, galgo.CodeOK
+}
+
 func (c Caller) listKeepingUnread(adminapi.None) ([]string, galgo.Code) {
 	all, code := c.List(broker.Listing{Of: broker.LevelTopic})
 	if code != galgo.CodeOK {

@@ -420,6 +420,7 @@ func adminCallsOnTopics() []adminCall {
 		{"topic.change", topic + `,"configs":{"retention.ms":"2h"}}`, changes},
 		{"topic.preview_change", topic + `,"configs":{"retention.ms":"3h"}}`, harmless},
 		{"topic.keeping_unread", "{}", harmless},
+		{"topic.has_read_denials", `{"stream":` + asJSON(shop) + `,"topic":` + asJSON(orders) + `}`, harmless},
 		{"partition.trim", topic + `,"before":2}`, changes},
 		{"partition.skip_lost", topic + "}", ends("has uploads")},
 		{"partition.move", string(move), noCluster},
