@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"galgo"
 	"galgo/internal/api/adminapi"
@@ -35,15 +36,34 @@ func (s *Service) Create(ctx context.Context, by schema.Actor, r adminapi.Mirror
 	if err := view.CheckMirror(mirrors.Op{Change: mirrors.Create{Name: r.Name}}); err != nil {
 		return plan, err
 	}
-	r.Whole = true
+	r.Whole = view.Level().Has(schema.WholeCopies)
 	if err := s.o.configure(m, &r); err != nil {
 		return plan, err
 	}
-	if plan, err = s.o.check(ctx, view, m); err != nil || r.DryRun {
+	plan, err = s.o.check(ctx, view, m)
+	if err == nil {
+		err = refuseBeforeUpgrade(m, &r.MirrorSettings)
+	}
+	if err != nil || r.DryRun {
 		return plan, err
 	}
 	err = s.o.propose(ctx, 0, mirrors.Create{Name: m.Name, ClusterID: m.ClusterID, IsGalgo: m.IsGalgo, Creator: by, Settings: m.Settings, Sealed: m.Sealed})
 	return plan, s.o.unlessStored(m, err)
+}
+
+// refuseBeforeUpgrade is for a new mirror that cannot be whole, because a node of 0.5.0 may run it.
+func refuseBeforeUpgrade(m *mirrors.Mirror, s *adminapi.MirrorSettings) error {
+	var lacking []string
+	for part, lacks := range map[string]bool{adminapi.MirrorSchemas: m.IsGalgo && s.Registry == "", adminapi.MirrorDenials: !s.ACLs, adminapi.MirrorProtected: m.IsGalgo} {
+		if lacks && !slices.Contains(s.Without, part) {
+			lacking = append(lacking, part)
+		}
+	}
+	if s.Whole || len(lacking) == 0 {
+		return nil
+	}
+	slices.Sort(lacking)
+	return invalid("the copy would lack what gives its records their meaning or protection; run galgo cluster upgrade first, or give --without %s", strings.Join(lacking, ","))
 }
 
 // unlessStored drops the refusal of a proposal that was repeated after it had succeeded.
@@ -71,7 +91,7 @@ func (s *Service) Update(ctx context.Context, r adminapi.MirrorRequest) (plan ad
 		return plan, invalid("the change affects where or how the credentials are sent; give them again")
 	}
 	needsCheck := r.DryRun || r.Credentials != nil || !changesOnlyPace(was, r.MirrorSettings)
-	r.Whole = was.Whole || needsCheck
+	r.Whole = was.Whole || needsCheck && view.Level().Has(schema.WholeCopies)
 	if err := s.o.configure(&m, &r); err != nil {
 		return plan, err
 	}
@@ -88,7 +108,7 @@ func (s *Service) Update(ctx context.Context, r adminapi.MirrorRequest) (plan ad
 }
 
 // changesOnlyPace reports whether an update can do without the source, which may be away. One that changes nothing has a mirror
-// from 0.5.0 checked.
+// checked that is not whole.
 func changesOnlyPace(from, to adminapi.MirrorSettings) bool {
 	changesPace := from.Rate != to.Rate || from.Paused != to.Paused
 	to.Rate, to.Paused, to.Whole = from.Rate, from.Paused, from.Whole
@@ -120,7 +140,12 @@ func (o *Options) configure(m *mirrors.Mirror, r *adminapi.MirrorRequest) (err e
 	if err := cmp.Or(checkPatterns(slices.Concat(r.Topics, r.Exclude)), checkWithout(&r.MirrorSettings)); err != nil {
 		return err
 	}
-	if m.Settings = string(encodeJSON(r.MirrorSettings)); r.Credentials != nil {
+	stored := r.MirrorSettings
+	if !stored.Whole { // A node of 0.5.0 could not update settings that it does not know.
+		stored.Without = nil
+	}
+	m.Settings = string(encodeJSON(stored))
+	if r.Credentials != nil {
 		if m.Sealed, err = o.seal(*r.Credentials); err != nil {
 			return invalid("%s", textOf(err))
 		}

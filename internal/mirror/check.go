@@ -231,16 +231,10 @@ func (c *sourceCheck) tryCopiers(ctx context.Context) error {
 	return err
 }
 
-// refuseHarm comes last. The reasons name the ways to go on.
 func (c *sourceCheck) refuseHarm(context.Context) error {
-	var reasons []string
-	for _, o := range mostImportant(c.Omissions) {
-		if o.Harmful && len(reasons) < namesShown {
-			reasons = append(reasons, fmt.Sprintf("%s %q: %s", o.Kind, o.Name, o.Reason))
-		}
-	}
-	if len(reasons) > 0 {
-		return fmt.Errorf("the copy would lack what gives its records their meaning or protection. %s", strings.Join(reasons, ". "))
+	harm := harmOf(c.Omissions)
+	if harm != nil {
+		return fmt.Errorf("the copy would lack what gives its records their meaning or protection. %w", harm)
 	}
 	return nil
 }

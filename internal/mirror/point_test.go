@@ -203,7 +203,7 @@ func TestAConsistentPromotionNeedsAPoint(t *testing.T) {
 	}
 	r.want(refusePoint(r.View(), new(mirrors.Mirror), nil), "is not galgo")
 	r.want(try(true), "has no consistent point")
-	r.want(strings.Contains(try(false), "--consistent"), "false")
+	r.want(strings.Contains(try(false), "leave out --partial-transactions"), "false")
 	r.advance(9, 1)
 	r.from.end.Stable, r.from.end.Hidden = 2, []source.Range{{From: 2, To: 4}}
 	r.publish(time.Second)
@@ -385,23 +385,26 @@ func TestAStoppedTopicHoldsUpNoOther(t *testing.T) {
 
 type scriptedCopier struct {
 	Copier
-	err error
+	omission adminapi.MirrorOmission
+	err      error
 }
 
-func (c scriptedCopier) CatchUp(context.Context, *mirrors.Mirror, adminapi.MirrorSettings, adminapi.MirrorCredentials, source.Cluster) error {
-	return c.err
+func (c scriptedCopier) CatchUp(context.Context, *mirrors.Mirror, adminapi.MirrorSettings, adminapi.MirrorCredentials, source.Cluster) ([]adminapi.MirrorOmission, error) {
+	return []adminapi.MirrorOmission{c.omission}, c.err
 }
 
 func TestAPointWaitsForItsPrerequisites(t *testing.T) {
-	for failure, want := range map[error]string{
-		nil:                "point true, stable 7, commits map[7:1], complete true",
-		errors.New("down"): "point false, stable 0, commits map[], complete false",
+	for copier, want := range map[scriptedCopier]string{
+		{}:                        "point true, stable 7, commits map[7:1], complete true",
+		{err: errors.New("down")}: "point false, stable 0, commits map[], complete false",
+		{omission: adminapi.MirrorOmission{Harmful: true}}: "point false, stable 0, commits map[], complete false",
 	} {
 		r := newRig(t)
 		r.advance(7, 1)
 		c := coordinator{topicCopier: topicCopier{link: r.link(), configsDue: r.now.Add(time.Hour)}, findings: &findings{clock: clock.System{}}}
+		c.settings.Whole = true
 		c.prerequisites = newPrerequisites(c.link)
-		c.prerequisites.copiers = []Copier{scriptedCopier{err: failure}}
+		c.prerequisites.copiers = []Copier{copier}
 		read, err := readRound(t.Context(), &c.topicCopier, false)
 		r.want(err, "<nil>")
 		c.publish(t.Context(), read)
@@ -420,5 +423,26 @@ func TestAMirrorFromTheLastReleaseLacksUntilItIsUpdated(t *testing.T) {
 	paused.Paused, whole.Whole = true, true
 	if changesOnlyPace(old, old) || !changesOnlyPace(old, paused) || !changesOnlyPace(whole, old) || uncheckedOmissions(schema.LevelKnown, m, &whole) != nil {
 		t.Error("a pause needs the source, or an update without changes does not check the mirror once")
+	}
+}
+
+func TestAMirrorBeforeTheUpgradeNamesWhatItLacks(t *testing.T) {
+	all := []string{adminapi.MirrorSchemas, adminapi.MirrorDenials, adminapi.MirrorProtected}
+	for _, c := range []struct {
+		isGalgo  bool
+		settings adminapi.MirrorSettings
+		want     string
+	}{
+		{true, adminapi.MirrorSettings{}, "--without denials,protected,schemas"},
+		{true, adminapi.MirrorSettings{ACLs: true, Registry: "http://r"}, "--without protected"},
+		{false, adminapi.MirrorSettings{}, "--without denials"},
+		{false, adminapi.MirrorSettings{ACLs: true}, "<nil>"},
+		{true, adminapi.MirrorSettings{Without: all}, "<nil>"},
+		{true, adminapi.MirrorSettings{Whole: true}, "<nil>"},
+	} {
+		got := fmt.Sprint(refuseBeforeUpgrade(&mirrors.Mirror{IsGalgo: c.isGalgo}, &c.settings))
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%+v: %s", c, got)
+		}
 	}
 }

@@ -3,7 +3,9 @@ package mirror
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -19,7 +21,7 @@ import (
 type Copier interface {
 	Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, from source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error)
 	// CatchUp copies what the records that the source has now need.
-	CatchUp(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, from source.Cluster) error
+	CatchUp(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, from source.Cluster) ([]adminapi.MirrorOmission, error)
 }
 
 const (
@@ -74,13 +76,20 @@ func (p *prerequisites) look(ctx context.Context) {
 	}
 	p.next, p.failure = p.Clock.Now().Add(pace), nil
 	for _, c := range p.copiers {
-		err := c.CatchUp(ctx, p.mirror, p.settings, p.credentials, p.source)
+		omissions, err := c.CatchUp(ctx, p.mirror, p.settings, p.credentials, p.source)
+		if err == nil && p.settings.Whole {
+			err = harmOf(omissions)
+		}
 		if err != nil {
 			p.next, p.failure = p.Clock.Now().Add(p.backoff.Next(pace, failedPauseMax)), fmt.Errorf("records wait for their schemas and denials: %w", err)
 			return
 		}
 	}
 	p.backoff = clock.Backoff{}
+	now, exists := p.Backend.View().Mirrors().Get(p.mirror.ID)
+	if !exists || now.Promoted && !p.mirror.Promoted { // The copiers have then written nothing.
+		p.failure = errors.New("the mirror was promoted or deleted while records waited for their schemas and denials")
+	}
 }
 
 // follow also copies what no record has asked for, and what the source has withdrawn.
@@ -104,13 +113,13 @@ func (l *link) followWith(ctx context.Context, copiers []Copier, dryRun bool) (o
 	return omissions, failures
 }
 
-// uncheckedOmissions says what a mirror from 0.5.0 lacks. They count as harmful only after the upgrade, whose steps wait for a
+// uncheckedOmissions says what a mirror from below schema.WholeCopies lacks. They count as harmful only after the upgrade, whose steps wait for a
 // healthy cluster.
 func uncheckedOmissions(level schema.Level, m *mirrors.Mirror, s *adminapi.MirrorSettings) (omissions []adminapi.MirrorOmission) {
 	if s.Whole || m.Promoted {
 		return nil
 	}
-	reason := fmt.Sprintf("the mirror is from release 0.5.0, which copied these only on request; run galgo mirror update %s", m.Name)
+	reason := fmt.Sprintf("the mirror is from before galgo cluster upgrade, and copies these only on request; after that upgrade, run galgo mirror update %s", m.Name)
 	if m.IsGalgo && s.Registry == "" {
 		omissions = append(omissions, adminapi.MirrorOmission{Kind: omittedSchema, Name: "*", Reason: reason, Harmful: level.Has(schema.WholeCopies)})
 	}
@@ -118,6 +127,20 @@ func uncheckedOmissions(level schema.Level, m *mirrors.Mirror, s *adminapi.Mirro
 		omissions = append(omissions, adminapi.MirrorOmission{Kind: omittedACL, Name: "denials", Reason: reason, Harmful: level.Has(schema.WholeCopies)})
 	}
 	return omissions
+}
+
+// harmOf returns nil if no omission is harmful. The reasons name the ways to go on.
+func harmOf(omissions []adminapi.MirrorOmission) error {
+	var reasons []string
+	for _, o := range mostImportant(omissions) {
+		if o.Harmful && len(reasons) < namesShown {
+			reasons = append(reasons, fmt.Sprintf("%s %q: %s", o.Kind, o.Name, o.Reason))
+		}
+	}
+	if len(reasons) == 0 {
+		return nil
+	}
+	return errors.New(strings.Join(reasons, ". "))
 }
 
 func isHarmful(o adminapi.MirrorOmission) bool { return o.Harmful }

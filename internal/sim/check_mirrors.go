@@ -19,6 +19,8 @@ type mirrorCheck struct {
 	w      *world
 	source *sourceCluster
 	admin  *mirrorAdmin
+	// isPartial means that the mirror is from below schema.WholeCopies, and goes without schemas and denials.
+	isPartial bool
 
 	// The maps are only looked up.
 	attempts  map[string]promotionAttempt // the one that ran when an op was first proposed, by its body

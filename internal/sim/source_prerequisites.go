@@ -47,6 +47,10 @@ func (c sourceClient) Denials(ctx context.Context) ([]source.ACL, error) {
 	})
 }
 
+func (c sourceClient) MissingUsers(_ context.Context, names []string) ([]string, error) {
+	return names, nil
+}
+
 // Schemas has pages of five versions.
 func (c sourceClient) Schemas(ctx context.Context, r adminapi.SchemaExportRequest) (adminapi.SchemaExport, error) {
 	return askSource(ctx, c, func() adminapi.SchemaExport {
@@ -86,6 +90,9 @@ func (p prerequisites) lackingIn(view *metadata.View, topic string) string {
 
 // checkPrerequisites is for a record that has just become visible.
 func (c *mirrorCheck) checkPrerequisites(p *sourcePartition, e *sourceEntry) {
+	if c.isPartial {
+		return
+	}
 	c.w.cover.MirrorSchemas, c.w.cover.MirrorDenials = c.w.cover.MirrorSchemas+min(e.batch.needs.schemas, 1), c.w.cover.MirrorDenials+min(e.batch.needs.denials, 1)
 	lacking := e.batch.needs.lackingIn(c.view(), p.topic.name)
 	if lacking != "" {

@@ -73,6 +73,7 @@ func (a *mirrorAdmin) act(ctx context.Context) {
 			if !exists {
 				return
 			}
+			a.check.isPartial = a.check.isPartial || !a.w.level().Has(schema.WholeCopies)
 			plan, err := a.node.parts.Mirrors.Create(ctx, root.Actor(), a.request(false))
 			a.note("create", plan, err)
 		}
@@ -86,6 +87,9 @@ func (a *mirrorAdmin) act(ctx context.Context) {
 	case a.status.Settings.Paused && (a.w.faultsEnded || oneIn(a.rng, 3)), !a.w.faultsEnded && oneIn(a.rng, 30):
 		_, err = a.node.parts.Mirrors.Update(ctx, a.request(!a.status.Settings.Paused))
 		a.note("pause", !a.status.Settings.Paused, err)
+	case !a.status.Settings.Whole && a.status.State != adminapi.MirrorPromoted && a.w.level().Has(schema.WholeCopies):
+		_, err = a.node.parts.Mirrors.Update(ctx, a.request(a.status.Settings.Paused))
+		a.note("update after the upgrade", nil, err)
 	case a.w.faultsEnded:
 		a.finish(ctx)
 	default:
@@ -94,7 +98,11 @@ func (a *mirrorAdmin) act(ctx context.Context) {
 }
 
 func (a *mirrorAdmin) request(paused bool) adminapi.MirrorRequest {
-	return adminapi.MirrorRequest{Name: mirrorName, MirrorSettings: adminapi.MirrorSettings{Brokers: []string{"source"}, Paused: paused, Rate: pick[uint64](a.rng, 0, 0, 20_000)}}
+	s := adminapi.MirrorSettings{Brokers: []string{"source"}, Paused: paused, Rate: pick[uint64](a.rng, 0, 0, 20_000)}
+	if a.check.isPartial {
+		s.Without = []string{adminapi.MirrorSchemas, adminapi.MirrorDenials, adminapi.MirrorProtected}
+	}
+	return adminapi.MirrorRequest{Name: mirrorName, MirrorSettings: s}
 }
 
 func mirrorTopics(names ...string) adminapi.MirrorTopics {
@@ -190,6 +198,7 @@ func (a *mirrorAdmin) promoteEarly(ctx context.Context) {
 }
 
 func (a *mirrorAdmin) promote(ctx context.Context, r adminapi.PromoteRequest) {
+	r.Force = r.Force || !a.status.Settings.Whole // Below schema.WholeCopies, what it goes without is an omission.
 	a.attempt = promotionAttempt{a.source.now(), r.Force, r.Topics}
 	defer func() { a.attempt = promotionAttempt{} }()
 	r.PartialTransactions = r.Lost && (!a.source.isGalgo || oneIn(a.rng, 4))

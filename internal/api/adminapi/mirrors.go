@@ -140,7 +140,7 @@ type MirrorSettings struct {
 	Registry string `json:"registry,omitempty"`
 	// Without names what the copies may lack: MirrorSchemas, MirrorDenials or MirrorProtected.
 	Without []string `json:"without,omitempty"`
-	// Whole means that all else follows. The server sets it when it has checked that, so it is false only in a mirror from 0.5.0.
+	// Whole means that all else follows. The server sets it when it has checked that, so it is false only in a mirror from before galgo cluster upgrade.
 	Whole bool `json:"whole,omitempty"`
 	// LocalRetention, unless it is empty, is the topic option local_retention of each copy that is not compacted.
 	LocalRetention string `json:"local_retention,omitempty"`

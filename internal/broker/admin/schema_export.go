@@ -3,10 +3,13 @@ package admin
 import (
 	"context"
 
+	"galgo"
 	"galgo/internal/api/adminapi"
+	"galgo/internal/api/topicname"
 	"galgo/internal/broker"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/schemas"
+	"galgo/internal/metadata"
 	"galgo/internal/metadata/subjects"
 )
 
@@ -34,7 +37,9 @@ func ExportSchemas(ctx context.Context, c *broker.Conn, who *authn.Identity, r a
 		for v := range registry.Table().Versions(s.Name, r.Version, subjects.WithDeleted) {
 			e, refusal := registry.Version(s.Name, v.Number, subjects.WithDeleted)
 			switch {
+			case refusal != nil && isOfUnreadTopic(c.View(), who, s.Name):
 			case refusal != nil:
+				page.Hidden++
 			case bytes >= SchemaExportBytes:
 				page.Next = &adminapi.SchemaExportRequest{Subject: s.Name.String(), Version: v.Number}
 				return page
@@ -45,6 +50,17 @@ func ExportSchemas(ctx context.Context, c *broker.Conn, who *authn.Identity, r a
 		}
 	}
 	return page
+}
+
+// isOfUnreadTopic reports whether a subject that a user may not read is kept from it only with the records of a topic.
+func isOfUnreadTopic(view *metadata.View, who *authn.Identity, subject subjects.Name) bool {
+	name, hasTopic := subject.Topic()
+	stream, topic, isLegal := topicname.Split(name)
+	if !hasTopic || !isLegal {
+		return false
+	}
+	t, err := view.Topic(galgo.NamedID(stream), galgo.NamedID(topic))
+	return err == nil && !view.Allows(who.Actor, metadata.RulePoll, t.Stream, t.ID)
 }
 
 func addVersion(page *adminapi.SchemaExport, registry *schemas.Caller, e schemas.Entry) {

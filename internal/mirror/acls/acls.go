@@ -39,10 +39,9 @@ type Copier struct {
 func New(b *broker.Broker, to backend.Backend) *Copier { return &Copier{b, to} }
 
 // CatchUp adds the denials that the source has now. It removes nothing, because it runs on every node.
-func (f *Copier) CatchUp(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, _ adminapi.MirrorCredentials, from source.Cluster) error {
+func (f *Copier) CatchUp(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, _ adminapi.MirrorCredentials, from source.Cluster) ([]adminapi.MirrorOmission, error) {
 	c := copying{backend: f.backend, mirror: m.ID, narrows: !s.ACLs, onlyDenials: true}
-	_, err := f.copy(ctx, &c, m, &s, from, false)
-	return err
+	return f.copy(ctx, &c, m, &s, from, false)
 }
 
 // Follow copies the denials of the source, or all its ACLs. It proposes nothing if nothing has changed.
@@ -95,6 +94,13 @@ func (f *Copier) copy(ctx context.Context, c *copying, m *mirrors.Mirror, s *adm
 		return nil, err
 	}
 	first := c.plan(f.backend.View())
+	if m.IsGalgo && len(first.oldDenies) > 0 {
+		c.departed, err = departedUsers(ctx, f.backend.View(), from, first.oldDenies)
+		if err != nil {
+			return nil, err
+		}
+		first = c.plan(f.backend.View())
+	}
 	if c.onlyDenials && first.isEmpty() { // That is the usual case, in which the records need not wait for a quorum.
 		return first.omissions, nil
 	}
@@ -128,6 +134,7 @@ type copying struct {
 	// removable has the claims from before the source was read, ascending. A later one may be of an ACL that is newer than the reading.
 	removable []mirrors.ACLSum
 	entries   []entry
+	departed  []string // see departedUsers
 	// added are claimed again if another node, which has read the source later, has given up their claims meanwhile.
 	added map[policy.Binding]bool
 }
@@ -166,6 +173,9 @@ func (c *copying) plan(view *metadata.View) (p plan) {
 	for _, o := range omissions {
 		p.omissions = append(p.omissions, c.withHarm(o))
 	}
+	for _, name := range c.departed {
+		p.omissions = append(p.omissions, adminapi.MirrorOmission{Kind: "acl", Name: policy.PrincipalOf(name), Reason: departedReason})
+	}
 	old := map[mirrors.ACLSum]bool{}
 	for _, sum := range c.removable {
 		own, _ := table.ACLClaims(c.mirror, sum)
@@ -183,6 +193,8 @@ func (c *copying) plan(view *metadata.View) (p plan) {
 		case !b.Deny && c.onlyDenials: // It is from a time when all ACLs followed.
 			delete(old, sum)
 		case others:
+		case b.Deny && slices.Contains(c.departed, policy.StoredName(b.Principal)):
+			delete(old, sum)
 		case b.Deny:
 			p.oldDenies = append(p.oldDenies, b)
 		default:

@@ -228,7 +228,8 @@ func TestDenialsFollowWithoutOtherACLs(t *testing.T) {
 	}
 	r.follow("old+a", "old+a", 0)
 	want("a standby", "ann-s. old+a", follow("ann+a ann-s."))
-	want("for records", "ann-s. bob-x old+a", r.CatchUp(t.Context(), r.mirror, whole, none, listed{text: "bob-x"}))
+	_, err := r.CatchUp(t.Context(), r.mirror, whole, none, listed{text: "bob-x"})
+	want("for records", "ann-s. bob-x old+a", err)
 	want("withdrawn", "bob-x old+a", follow("bob-x"))
 
 	r.node.AddTopic(t, 1, 0)

@@ -44,7 +44,9 @@ type Options struct {
 type Source struct {
 	// Unsupported names the rules, metadata and settings that a copy would lose.
 	Unsupported []Note
-	warnings    []string
+	// Hidden is the sum of adminapi.SchemaExport.Hidden.
+	Hidden   int
+	warnings []string
 
 	versions []*adminapi.Schema
 	lastIDs  map[string]uint32                          // by context, with those of excluded subjects

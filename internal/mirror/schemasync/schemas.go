@@ -67,9 +67,8 @@ func (f *Copier) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.Mirro
 }
 
 // CatchUp is Follow for new subjects and new schemas alone, which takes fewer requests.
-func (f *Copier) CatchUp(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, from source.Cluster) error {
-	_, err := f.follow(ctx, m, f.registryOf(m, &s, c, from), false, false)
-	return err
+func (f *Copier) CatchUp(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, from source.Cluster) ([]adminapi.MirrorOmission, error) {
+	return f.follow(ctx, m, f.registryOf(m, &s, c, from), false, false)
 }
 
 func (f *Copier) view() *metadata.View {
@@ -134,6 +133,10 @@ func (f *Copier) copyAll(ctx context.Context, m *mirrors.Mirror, from registry, 
 	plan, err := done.apply(ctx, all, to, dryRun)
 	if err != nil {
 		return nil, fmt.Errorf("copy the schemas of the source: %w", err)
+	}
+	if all.Hidden > 0 {
+		reason := fmt.Sprintf("the login may not read %d of the source's versions that the records may need; there, run galgo acl add USER read --subject '*', or give --without schemas", all.Hidden)
+		done.omissions = append(done.omissions, adminapi.MirrorOmission{Kind: "schema", Name: "*", Reason: reason, Harmful: true})
 	}
 	for _, note := range plan.Conflicts {
 		done.omit(note, "")

@@ -202,7 +202,7 @@ func TestGivesNoIDThatTheSourceMayGive(t *testing.T) {
 	}
 	first := register("local", 77)
 	r.add("a", 1, 1, "")
-	err := r.CatchUp(t.Context(), r.mirror, r.settings, login, nil)
+	_, err := r.CatchUp(t.Context(), r.mirror, r.settings, login, nil)
 	if omitted := r.follow(false); first < idsAhead || err != nil || len(omitted) > 0 {
 		t.Errorf("after the local id %d it omits %v: %v", first, omitted, err)
 	}
@@ -222,7 +222,7 @@ func TestFindsAnIDOfGalgoThatIsFarAboveTheLast(t *testing.T) {
 	r.follow(false)
 	r.answers.Store("/galgo-revision", "8")
 	r.add("a", 2, 5000, "")
-	err := r.CatchUp(t.Context(), r.mirror, r.settings, login, nil)
+	_, err := r.CatchUp(t.Context(), r.mirror, r.settings, login, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

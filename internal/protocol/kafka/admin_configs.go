@@ -34,7 +34,7 @@ func describeConfigs(r *request, q *kmsg.DescribeConfigsRequest) kmsg.Response {
 	for _, item := range q.Resources {
 		configs, d := r.configsOfResource(item.ResourceType, item.ResourceName)
 		if item.ResourceType == kmsg.ConfigResourceTypeTopic && !d.failed() && isFromMirror(&q.UnknownTags) {
-			configs = withNativeOptions(r, item.ResourceName, configs)
+			configs = withNativeOptions(r, item.ResourceName, configs, gaps.AsksForNative(&q.UnknownTags))
 		}
 		if len(item.ConfigNames) > 0 {
 			configs = slices.DeleteFunc(configs, func(c describedConfig) bool { return !slices.Contains(item.ConfigNames, c.Name) })

@@ -34,10 +34,11 @@ func describeSCRAMCredentials(r *request, q *kmsg.DescribeUserSCRAMCredentialsRe
 	times := timesNamed(q.Users, func(u kmsg.DescribeUserSCRAMCredentialsRequestUser) string { return u.Name })
 	for _, name := range slices.Sorted(maps.Keys(times)) {
 		result := kmsg.DescribeUserSCRAMCredentialsResponseResult{User: name}
-		if u, known := view.User(galgo.NamedID(name)); known {
+		u, known := view.User(galgo.NamedID(name))
+		if known {
 			result.CredentialInfos = scramInfos(u)
 		}
-		if len(result.CredentialInfos) == 0 {
+		if !known || len(result.CredentialInfos) == 0 && !isFromMirror(&q.UnknownTags) { // A mirror asks only whether it exists.
 			result.ErrorCode, result.ErrorMessage = kerr.ResourceNotFound.Code, new("the user does not exist, or has no keys for SCRAM")
 		}
 		response.Results = append(response.Results, result)

@@ -30,7 +30,7 @@ func isFromMirror(tags *kmsg.Tags) (tagged bool) {
 
 // withNativeOptions adds mirrors.NativeOptions to the configs of a topic, and makes them keep as much as its native limits do.
 // Other clients must not get these names, because Kafka would reject a copy of them.
-func withNativeOptions(r *request, name string, configs []describedConfig) []describedConfig {
+func withNativeOptions(r *request, name string, configs []describedConfig, withProtection bool) []describedConfig {
 	e, code := r.lookUp(name, [16]byte{})
 	if code != galgo.CodeOK {
 		return configs
@@ -43,7 +43,9 @@ func withNativeOptions(r *request, name string, configs []describedConfig) []des
 	put(galgo.OptionKeyHash, o.KeyHash.String())
 	put(galgo.OptionCompressionAlgorithm, o.Compression.String())
 	put(galgo.OptionEnforceFsync, strconv.FormatBool(o.EnforceFsync))
-	put(galgo.OptionProtected, strconv.FormatBool(o.Configs.Protected()))
+	if withProtection {
+		put(galgo.OptionProtected, strconv.FormatBool(o.Configs.Protected()))
+	}
 	if o.FixedPartitions {
 		put(galgo.OptionPartitionResizePolicy, galgo.ResizeFixed)
 	}

@@ -7,7 +7,8 @@ import (
 )
 
 // NativeTag is for what Kafka has no place for. At the top level of a Fetch that has Tag, it asks for the
-// native batches of package records. A partition with an End has its Extras under it.
+// native batches of package records. In a DescribeConfigs it asks for the option protected, which a mirror of
+// 0.5.0 would take for an unknown config. A partition with an End has its Extras under it.
 const NativeTag uint32 = 0x69676779 // "iggy"
 
 // AsksForNative reports whether a request has NativeTag.
