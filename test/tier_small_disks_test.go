@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -22,7 +23,8 @@ import (
 )
 
 // Three nodes take ten times TEST_TIER_DISK, the size of each disk, and read all of it back, under kills and outages of the store.
-// The machine needs room for 15 times that size.
+// The machine needs room for 15 times that size. Those faults seldom leave a follower without room for its checkpoint, so the
+// other subtests lead one there.
 func TestColdTierOnAFullFilesystem(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
@@ -36,6 +38,24 @@ func TestColdTierOnAFullFilesystem(t *testing.T) {
 			}
 			t.Parallel()
 			overfill(t, open(t), 48e6, 3) // However small a disk is, it takes only about a quarter of its size each second.
+		})
+	}
+	for name, fill := range map[string]func(*smallFollower){
+		"a follower is behind the uploads":           (*smallFollower).missUploads,
+		"a follower is needed for a quorum":          (*smallFollower).loseQuorum,
+		"the open segment exceeds a follower's disk": (*smallFollower).missOpenSegment,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newSmallFollower(t)
+			fill(f)
+			f.eventually(0, "cluster status", "")
+			f.fleet[1].kill()
+			f.send(5)
+			f.fleet[2].kill()
+			if log := f.fleet[2].output.String(); strings.Contains(log, "checkpoint failed") || strings.Contains(log, "cannot write") {
+				t.Errorf("messages have taken the room of a checkpoint:\n%s", log)
+			}
 		})
 	}
 }
@@ -201,34 +221,65 @@ func (o *overfilled) crashDuringOutage() {
 	o.store.setAway(false)
 }
 
-// The others have room, and so no reason of their own for a checkpoint.
-func TestFullFollowerEvictsOnAFullFilesystem(t *testing.T) {
-	testenv.Long(t)
-	t.Parallel()
-	t.Run("ext4", func(t *testing.T) {
-		store, r := losableDirectory(t), &smallCluster{release: newRelease(t, 3)}
-		r.fleet[2].dir = filepath.Join(newFilesystem(t, "ext4", 160e6).dir, "data")
-		for _, s := range r.fleet {
-			s.unset = "GALGO_WAL_"
-			s.env = append(append(s.env, "GALGO_SYSTEM_SHARDS=1"), store.scheduled()...)
-		}
-		r.start()
-		r.c = r.dial(0)
-		r.eventually(0, "topic create s.t --local-retention 7d --set segment.bytes=8MiB", "")
-		r.eventually(0, "backup create", "")
-		store.setAway(true)
-		send := func(megabytes int) {
-			for i := range 5 * megabytes {
-				_, err := r.c.SendMessages(t.Context(), loadStream, loadTopic, galgo.ToPartition(0), []galgo.Message{{Payload: noise()[i*200_000:][:200_000]}})
-				check(t, err)
-			}
-		}
-		until(t, "the small disk is full", func() bool { send(10); return r.fullNodes() > 0 })
-		send(30)
-		store.setAway(false)
-		r.eventually(0, "backup create", "")
-		r.eventually(0, "cluster status", "")
-		r.fleet[1].kill()
-		send(10)
+// smallFollower is a cluster in which only n2 has a small disk. So the others have no reason of their own for a seal or a checkpoint.
+type smallFollower struct {
+	*smallCluster
+	store losableStore
+}
+
+const followerMegabytes = 64
+
+func newSmallFollower(t *testing.T) *smallFollower {
+	f := &smallFollower{&smallCluster{release: newRelease(t, 3)}, losableDirectory(t)}
+	for i, size := range []int64{4e9, 4e9, followerMegabytes * 1e6} {
+		s := f.fleet[i]
+		s.dir, s.unset = filepath.Join(newFilesystem(t, "ext4", size).dir, "data"), "GALGO_WAL_"
+		s.env = append(append(s.env, "GALGO_SYSTEM_SHARDS=1", "GALGO_CLUSTER_REPAIR_RETRY_INTERVAL=200ms"), f.store.scheduled()...)
+	}
+	f.start()
+	f.c = f.dial(0)
+	f.eventually(0, "topic create s.t --local-retention 7d", "")
+	f.eventually(0, "backup create", "")
+	return f
+}
+
+func (f *smallFollower) send(megabytes int) {
+	for i := range 5 * megabytes {
+		_, err := f.c.SendMessages(f.t.Context(), loadStream, loadTopic, galgo.ToPartition(0), []galgo.Message{{Payload: noise()[i%100*200_000:][:200_000]}})
+		f.check(err)
+	}
+}
+
+// fallBehind fills the small disk during an outage of the store, and then sends more than its reserve holds.
+func (f *smallFollower) fallBehind() {
+	f.store.setAway(true)
+	until(f.t, "the small disk is full", func() bool { f.send(5); return f.fullNodes() > 0 })
+	f.send(15)
+}
+
+func (f *smallFollower) missUploads() {
+	f.fallBehind()
+	f.store.setAway(false)
+}
+
+// loseQuorum offers the follower all that it lacks, because the partition has no quorum without it.
+func (f *smallFollower) loseQuorum() {
+	f.fallBehind()
+	f.fleet[1].kill()
+	until(f.t, "the partition has no quorum", func() bool {
+		out, _ := f.status()
+		return strings.Contains(out, "no room to catch up on n2")
 	})
+	f.fleet[1].start()
+	f.store.setAway(false)
+}
+
+func (f *smallFollower) missOpenSegment() {
+	f.fleet[2].kill()
+	f.send(followerMegabytes)
+	for _, s := range f.fleet[:2] { // They release their logs when they stop.
+		s.stop()
+		s.start()
+	}
+	f.fleet[2].start()
 }

@@ -33,7 +33,7 @@ type TierState struct {
 	Sealed            []SealedSegment // oldest first; shared, and never changed
 	Active            SegmentInfo     // zero if there is none
 	// WantsFree is the free disk space in bytes for which a transfer waits, or 0. Sealed then has only the files that could make
-	// way, with the uploads of the peer's checkpoint.
+	// way, with the uploads of the peer's checkpoint, and Active is that of the checkpoint.
 	WantsFree uint64
 	Queued    segment.Range // see Machine.Queued
 	End       uint64        // see Transactions.End

@@ -56,12 +56,16 @@ func (s *Service) SpaceAdvice() string {
 }
 
 func (s Status) spaceAdvice() string {
+	const hasten = "test the store with galgo store check on each node, and raise store.rate if it is set"
 	const meanwhile = ". Meanwhile slow the producers, remove other files or enlarge the disk"
 	switch {
 	case s.Failure != "":
 		return "the cold tier fails, and so may free no space; galgo cluster status says why, and galgo store check tests the store" + meanwhile
-	case s.waiting > 0:
-		return fmt.Sprintf("%d bytes wait for their upload; test the store with galgo store check on each node, and raise store.rate if it is set", s.waiting) + meanwhile
+	case s.Backlog > 0:
+		return fmt.Sprintf("%d bytes wait for their upload; %s", s.Backlog, hasten) + meanwhile
+	case s.waiting > 0: // A replica that is behind does not know whether they are uploaded.
+		return fmt.Sprintf("the cold tier evicts %d bytes when this node learns that their primaries have uploaded them. "+
+			"If galgo cluster status shows uploads that wait, %s", s.waiting, hasten) + meanwhile
 	}
 	return "the cold tier evicts what it can; if that is too little, lower the retention of the topics that do not use it, remove other files or enlarge the disk"
 }

@@ -88,6 +88,11 @@ func (k *checkpointer) ticking() bool { return k.backoff.Waiting() || k.dueIn > 
 // failing reports whether the last checkpoint failed.
 func (k *checkpointer) failing() bool { return k.backoff.Failures() > 0 }
 
+// lacksSpace reports whether a full disk keeps checkpoints from ending.
+func (k *checkpointer) lacksSpace() bool {
+	return k.failing() && k.segments.diskFull || k.running && k.writer.DiskFull()
+}
+
 // overdue reports whether the WAL has grown so far beyond its limit that writes must wait for a checkpoint.
 func (k *checkpointer) overdue() bool { return k.bytes > logLimitFactor*k.walLimit }
 

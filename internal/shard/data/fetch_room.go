@@ -74,6 +74,9 @@ func (r *fetchRoom) giveUp(lacking uint64) {
 			short.files = append(short.files, s)
 		}
 	}
+	if n := len(want.Segments); n > 0 && !want.Segments[n-1].Sealed {
+		short.active = want.Segments[n-1]
+	}
 	if lacking > 0 {
 		r.shortage = short
 	}
@@ -109,6 +112,7 @@ func (r *fetchRoom) apply(trusted bool) {
 type shortage struct {
 	generation uint64
 	files      []segment.Info // as the peer's checkpoint has them
+	active     segment.Info   // of that checkpoint; once it is sealed and uploaded, the fetch can leave it out
 	wantsFree  uint64         // see partition.TierState
 	since      uint64         // tick
 	released   map[partition.Upload]bool
@@ -126,7 +130,7 @@ func (g *dataGroup) shortageAt(now uint64) *shortage {
 }
 
 func (s *shortage) stateOf(g *dataGroup) partition.TierState {
-	state := partition.TierState{Group: uint64(g.spec.ID), Generation: s.generation, WantsFree: s.wantsFree}
+	state := partition.TierState{Group: uint64(g.spec.ID), Generation: s.generation, WantsFree: s.wantsFree, Active: s.active}
 	for _, info := range s.files {
 		own, _ := g.tier().At(info.Start(s.generation))
 		if s.released[info.Upload] {

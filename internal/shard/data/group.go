@@ -74,6 +74,7 @@ type dataGroup struct {
 	repair   groupRepair
 
 	lastUpload vsr.Op // the last OpUploaded that was applied since the start
+	declined   int    // bytes of the last prepare that it had no room for
 }
 
 // hasWork reports whether the group has requests or a purge to handle once this replica becomes the

@@ -32,6 +32,9 @@ func (of *offers) newestCheckpoint(g *dataGroup, above vsr.Op, done func(vsr.Hea
 		}
 		done(g.synced.head, p)
 	}
+	if g.lastUpload > g.synced.head.Op { // The peer may have no room for those segments, and the next offer spares it them.
+		of.ckpt.request()
+	}
 	if g.synced.head.Op > above {
 		respond(nil)
 		return

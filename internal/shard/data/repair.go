@@ -141,7 +141,9 @@ func (m *repairer) suspectMissing(g *dataGroup) {
 		g.repair.droppedBelow = g.machine.Store().MissingBelow()
 	}
 	for _, at := range g.machine.Store().Missing() {
-		m.suspect(g, at)
+		if !g.tier().AcceptMissing(at) {
+			m.suspect(g, at)
+		}
 	}
 }
 
@@ -151,7 +153,7 @@ func (m *repairer) suspectKept(g *dataGroup) {
 	below := g.repair.droppedBelow
 	g.repair.droppedBelow, g.repair.wanted = segment.Position{}, nil
 	for _, at := range g.machine.Store().Missing() {
-		if at.Before(below) {
+		if at.Before(below) && !g.tier().AcceptMissing(at) {
 			m.suspect(g, at)
 		}
 	}

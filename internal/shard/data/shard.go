@@ -290,7 +290,7 @@ func (d *Shard) Tick() {
 
 func (d *Shard) tickGroup(g *dataGroup) {
 	g.replica.Tick()
-	if c := g.replica.Core(); c.Declining() && !d.cfg.declines(g, c.Head()+1) {
+	if c := g.replica.Core(); c.Declining() && !d.cfg.declines(g, c.Head()+1, g.declined) {
 		g.setDeclining(false)
 	}
 	if g.hasWork() {
@@ -335,8 +335,8 @@ func (d *Shard) Deliver(msg membership.Frame) {
 	case msg.Kind.AboutRange():
 		d.deliverRange(msg)
 	case g != nil && d.resumer.sheds(g, &msg):
-	case g != nil && carriesMessages(msg.Prepare) && d.cfg.declines(g, msg.Prepare.Op):
-		g.setDeclining(true)
+	case g != nil && carriesMessages(msg.Prepare):
+		d.cfg.takeMessages(g, &msg)
 	case g != nil && msg.Kind == vsr.MessageChunk:
 		d.fetcher.deliver(g, new(msg))
 	case g != nil:

@@ -6,6 +6,7 @@ import (
 	"galgo/internal/partition"
 	"galgo/internal/storage/space"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // admitsBytes reports whether the primary may propose n bytes of messages: its own disk and those of a quorum must have room.
@@ -34,29 +35,39 @@ func (c *Config) peersAreFuller(g *dataGroup) bool {
 	return c.Space.Level() < space.Full && c.quorumLacksSpace(g)
 }
 
-// declines reports whether a replica drops a prepare with messages, to save the last space on its disk. To the group that is a lost
-// frame, so it is always safe. The replica catches up when it has space.
+// declines reports whether a replica drops a prepare with size bytes of messages, to save the last space on its disk. To the
+// group that is a lost frame, so it is always safe. The replica catches up when it has space.
 //
 // While other replicas form a quorum with space, messages keep coming, and would use up the reserve. Otherwise the primary
-// admits no more, and this replica must take the last ones, because the ops that free space follow them. It stops
-// only if it is too far behind to get there, and every replica that has the committed ops is up.
-func (c *Config) declines(g *dataGroup, op vsr.Op) bool {
-	level := c.Space.Level()
-	if level < space.Critical {
-		return false
-	}
-	core, members, nodes := g.replica.Core(), g.replica.Members(), c.Liveness()
+// admits no more, and this replica must take the last ones, because the ops that free space follow them. But it may be any
+// distance behind, so it takes committed ones only while they leave room for a checkpoint. Without that it could free nothing.
+func (c *Config) declines(g *dataGroup, op vsr.Op, size int) bool {
+	fits, core := c.Space.Holds(size), g.replica.Core()
 	switch {
+	case fits && c.Space.Level() < space.Critical:
+		return false
 	case op <= core.Head(): // It may repair a hole.
 		return false
 	case g.replica.IsLearner():
 		return true
+	case !fits && op <= core.CommitMax():
+		return true
 	case g.replica.IsPrimaryOfView(): // Its view cannot begin without the op.
 		return false
-	case !nodes.LacksSpace(members):
-		return true
 	}
-	return level == space.Exhausted && op <= core.CommitMax() && members.Set().Minus(nodes.Responsive).Empty()
+	return !c.Liveness().LacksSpace(g.replica.Members())
+}
+
+// takeMessages passes on a frame whose prepare has messages, unless the replica declines it.
+func (c *Config) takeMessages(g *dataGroup, f *membership.Frame) {
+	size := len(f.Prepare.Body)
+	if c.declines(g, f.Prepare.Op, size) {
+		g.declined = size
+		g.setDeclining(true)
+		return
+	}
+	c.Space.Promise(size)
+	g.replica.Step(f)
 }
 
 func (g *dataGroup) setDeclining(on bool) {

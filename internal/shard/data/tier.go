@@ -53,6 +53,7 @@ func (t *Tier) States(enabled []vsr.GroupID) (states []partition.TierState) {
 	})
 	for _, g := range t.uploaded {
 		t.publishUploads(g)
+		t.freeWithoutCheckpoint(g)
 		states = t.appendState(states, g)
 	}
 	for _, id := range enabled {
@@ -69,6 +70,14 @@ func (t *Tier) States(enabled []vsr.GroupID) (states []partition.TierState) {
 func (t *Tier) publishUploads(g *dataGroup) {
 	if g.lastUpload > g.saved.head.Op && t.cfg.hasFullReplica(g) {
 		t.ckpt.request()
+	}
+}
+
+// freeWithoutCheckpoint keeps evicted files from waiting for a checkpoint that needs their space.
+func (t *Tier) freeWithoutCheckpoint(g *dataGroup) {
+	if t.ckpt.lacksSpace() && t.settled(g.spec.ID) == g && g.machine.Store().AwaitsCheckpoint() {
+		g.tier().AbandonLeaving()
+		t.groups.activate(g)
 	}
 }
 

@@ -197,7 +197,7 @@ func TestAFullReplicaGivesUpNoLastCopy(t *testing.T) {
 		if evicted {
 			g.repair.disputed++ // Even a state in question must get its room.
 			s := r.Tier.States([]vsr.GroupID{1})[0]
-			if s.WantsFree <= r.free || s.Sealed[0].Upload != firstUpload || !r.Tier.Evict(1, segment.Position{}, firstUpload, true) {
+			if s.WantsFree <= r.free || s.Active.Size == 0 || s.Sealed[0].Upload != firstUpload || !r.Tier.Evict(1, segment.Position{}, firstUpload, true) {
 				t.Fatalf("the tier sees %+v", s)
 			}
 			g.repair.disputed--
@@ -320,4 +320,82 @@ func TestAnOpInARemovedFileIsADiskErrorOnlyAboveTheCheckpoint(t *testing.T) {
 			t.Errorf("covered %v: the log has %q", covered, notes)
 		}
 	}
+}
+
+// fullShard has a group whose first segment is uploaded and evicted, and whose checkpoint has found no room for the batches
+// that fill stores.
+func fullShard(t *testing.T, fill func(*Shard, *manual)) (*Shard, *manual, *memdisk.Disk) {
+	t.Helper()
+	disk := memdisk.New(memdisk.Options{})
+	d, exec := newData(t, disk, withUploads)
+	d.Create(spec(1))
+	stored(t, d, exec, 1, 10)
+	if err := checkpointed(t, d, exec); err != nil {
+		t.Fatal(err)
+	}
+	fill(d, exec)
+	uploadFirst(t, d, exec)
+	disk.Inject(memdisk.Fault{Class: memdisk.NoSpace, Ops: memdisk.OpCreate | memdisk.OpWrite, Times: memdisk.Forever, Match: isSegment})
+	d.Tier.Evict(1, segment.Position{}, firstUpload, true)
+	drive(d, exec)
+	if !d.ckpt.lacksSpace() {
+		t.Fatal("the checkpoint has room")
+	}
+	return d, exec, disk
+}
+
+// planFor lets the tier look at the shard for some ticks, or until done.
+func planFor(d *Shard, exec *manual, done func() bool) {
+	for i := 0; i < 10*segmentRetryTicks && !done(); i++ {
+		d.Tier.States(nil)
+		d.Tick()
+		drive(d, exec)
+	}
+}
+
+func TestEvictionNeedsNoRoomForACheckpoint(t *testing.T) {
+	for name, fill := range map[string]func(*Shard, *manual){
+		"the unwritten batch is in the evicted segment": func(d *Shard, exec *manual) { stored(t, d, exec, 1, 10) },
+		"it is in the next one": func(d *Shard, exec *manual) {
+			d.Tier.Seal(1, 0)
+			stored(t, d, exec, 1, 10)
+		},
+	} {
+		d, exec, disk := fullShard(t, fill)
+		planFor(d, exec, func() bool { return disk.Bytes(firstLog) == nil })
+		if disk.Bytes(firstLog) != nil {
+			t.Fatalf("%s: the file stays", name)
+		}
+		disk.ClearFaults()
+		again, exec2 := reopened(t, disk.Clone().Kill(), spec(1))
+		drive(again, exec2)
+		if again.PartitionStats(1).Snapshot().ColdBytes == 0 || len(again.repairer.ranges)+len(again.repairer.files) > 0 {
+			t.Errorf("%s: after a crash the segment is not cold, or counts as corrupt", name)
+		}
+		planFor(d, exec, d.Checkpointed)
+		if s := d.PartitionStats(1).Snapshot(); s.Messages != 2 || s.ColdBytes == 0 || !d.Checkpointed() {
+			t.Errorf("%s: checkpointed: %t; %+v", name, d.Checkpointed(), s)
+		}
+	}
+}
+
+func TestAnAbandonedFileStaysWhileTheLogRefersToIt(t *testing.T) {
+	disk := memdisk.New(memdisk.Options{})
+	d, exec := newData(t, disk, func(c *Config) { withUploads(c); c.DirectFrom = bulk })
+	d.Create(spec(1))
+	stored(t, d, exec, 1, 10)
+	if err := checkpointed(t, d, exec); err != nil { // A direct write needs a durable file.
+		t.Fatal(err)
+	}
+	stored(t, d, exec, 1, bulk)
+	uploadFirst(t, d, exec)
+	g := d.groups.byID[1]
+	sync := g.machine.Store().BeginSync() // as a checkpoint does that then finds no room for its table
+	g.machine.Store().SyncDone(sync, sync.Run())
+	g.tier().Evict(segment.Position{}, firstUpload)
+	g.tier().AbandonLeaving()
+	d.groups.activate(g)
+	drive(d, exec)
+	again, _ := reopened(t, disk.Kill(), spec(1))
+	wantMessages(t, again, 1, 2)
 }

@@ -28,9 +28,6 @@ func tendedSpace(d *memdisk.Disk, free func() uint64) *space.Manager {
 func spaceAtLevel(t *testing.T, level space.Level) *space.Manager {
 	t.Helper()
 	free, mark := uint64(smallDisk), space.Watermark(smallDisk)
-	if level == space.Exhausted { // It gets no reserve.
-		free = 0
-	}
 	m := tendedSpace(memdisk.New(memdisk.Options{}), func() uint64 { return free })
 	free = map[space.Level]uint64{space.Ample: smallDisk, space.Low: mark, space.Full: mark - 1}[level]
 	if m.Tend(); m.Level() != level {
@@ -105,20 +102,22 @@ func TestWhichMessagesAFullReplicaDrops(t *testing.T) {
 		own   space.Level
 		nodes membership.Liveness
 		op    vsr.Op
+		size  int
 		want  bool
 	}{
-		"just below the watermark":     {backup, space.Full, threeWithFull(0), committed, false},
-		"the others are a quorum":      {backup, space.Critical, threeWithFull(0), committed, true},
-		"an op within its log":         {backup, space.Critical, threeWithFull(0), committed - 1, false},
-		"the primary":                  {primary, space.Critical, threeWithFull(1), committed + 1, false},
-		"a learner":                    {learnerShard(t), space.Critical, allFull, committed, true},
-		"a deletion will need it":      {backup, space.Critical, allFull, committed, false},
-		"it is too far behind":         {backup, space.Exhausted, allFull, committed, true},
-		"the op needs it for a quorum": {backup, space.Exhausted, allFull, committed + 1, false},
-		"another replica is down":      {backup, space.Exhausted, oneDown, committed, false},
+		"just below the watermark":     {backup, space.Full, threeWithFull(0), committed, 0, false},
+		"the others are a quorum":      {backup, space.Critical, threeWithFull(0), committed, 0, true},
+		"an op within its log":         {backup, space.Critical, threeWithFull(0), committed - 1, smallDisk, false},
+		"the primary":                  {primary, space.Critical, threeWithFull(1), committed + 1, 0, false},
+		"a learner":                    {learnerShard(t), space.Critical, allFull, committed, 0, true},
+		"a deletion will need it":      {backup, space.Critical, allFull, committed, 0, false},
+		"it is too far behind":         {backup, space.Critical, allFull, committed, smallDisk, true},
+		"the op needs it for a quorum": {backup, space.Critical, allFull, committed + 1, smallDisk, false},
+		"another replica is down":      {backup, space.Critical, oneDown, committed, smallDisk, true},
+		"the level is out of date":     {backup, space.Low, threeWithFull(), committed, smallDisk, true},
 	} {
 		c.at.cfg.Space, c.at.cfg.Liveness = spaceAtLevel(t, c.own), fixedLiveness(c.nodes)
-		if got := c.at.cfg.declines(c.at.groups.byID[1], c.op); got != c.want {
+		if got := c.at.cfg.declines(c.at.groups.byID[1], c.op, c.size); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}
@@ -130,7 +129,7 @@ func TestFullReplicaOfAnEarlierEpochDeclines(t *testing.T) {
 	g := backup.groups.byID[1]
 	g.replica.Assign(membership.Assignment{Epoch: 1, Recorded: membership.NewList(2)}, membership.NodeSet{})
 	backup.cfg.Space, backup.cfg.Liveness = spaceAtLevel(t, space.Critical), fixedLiveness(threeWithFull(0))
-	if !backup.cfg.declines(g, g.replica.Core().Head()+1) {
+	if !backup.cfg.declines(g, g.replica.Core().Head()+1, 0) {
 		t.Error("it takes messages")
 	}
 }

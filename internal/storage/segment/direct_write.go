@@ -165,7 +165,7 @@ func (st *Store) markDirectWritten() {
 		end := r.pos + uint64(len(r.body))
 		if n := len(st.directRanges); n > 0 && st.directRanges[n-1].seg == r.seg {
 			st.directRanges[n-1].end = end
-		} else if !r.seg.gone.Load() {
+		} else if r.seg.takesWrites() {
 			st.directRanges = append(st.directRanges, directRange{seg: r.seg, pos: r.pos, end: end})
 		}
 		st.tail.markWritten(st.tail.written + 1)

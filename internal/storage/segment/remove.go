@@ -36,6 +36,9 @@ func (st *Store) NextRemove() *RemoveJob {
 		return nil
 	}
 	if evicted := st.tier.removable(); len(evicted) > 0 {
+		for _, s := range evicted {
+			s.release() // A failed write leaves the files open, and so their blocks in use.
+		}
 		st.removing = &RemoveJob{cfg: &st.cfg, evicted: evicted}
 		return st.removing
 	}

@@ -52,10 +52,12 @@ type segment struct {
 
 	// These belong to the Tier, on the same goroutine.
 	uploadedAt  uint64 // op that recorded the upload; 0 if the store was opened with it
+	appendedAt  uint64 // op of the last batch; likewise
 	residence   Residence
 	recalling   bool
 	confirmed   bool // see Tier.Confirm
 	absent      bool // see Tier.NoteAbsent
+	abandoned   bool // see Tier.AbandonLeaving
 	salvageable bool // see Tier.SetSalvageable
 
 	// gone is set when the segment is dropped or its store is closed. A reader that then fails on
@@ -89,6 +91,9 @@ func newSegment(cfg *Config, generation, base, edition uint64) *segment {
 		indexName: path.Join(cfg.Dir, fileName(generation, base, edition, indexSuffix)),
 	}
 }
+
+// takesWrites reports whether the files of the segment are still wanted.
+func (s *segment) takesWrites() bool { return !s.abandoned && !s.gone.Load() }
 
 func (s *segment) entries() uint32 { return s.onDisk + uint32(len(s.memIndex)) }
 

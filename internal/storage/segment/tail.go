@@ -86,6 +86,7 @@ func (t *tail) push(r tailRun) {
 		t.compact()
 	}
 	r.memory.Hold()
+	r.seg.appendedAt = r.op
 	t.items = append(t.items, r)
 	t.bytes += len(r.body)
 	t.unwrittenBytes += uint64(len(r.body))

@@ -125,7 +125,7 @@ func (t *Tier) move(s *segment, to Residence) {
 		t.cold, t.coldLen = t.cold+s.size, t.coldLen+1
 	}
 	s.residence, s.patches, s.newIndex, t.sealed = to, nil, nil, nil
-	s.confirmed, s.absent, s.salvageable = false, false, false
+	s.confirmed, s.absent, s.abandoned, s.salvageable = false, false, false, false
 	s.cold.Store(to != Local)
 	t.movedEnd(s)
 	t.st.usage.cold.Store(t.cold)
@@ -206,6 +206,33 @@ func (t *Tier) leave(s *segment) {
 	}
 }
 
+// AbandonLeaving is for a disk that has no room for a checkpoint, and so could never remove the files that wait for one. The
+// Leaving segments get no more writes. Those that have had no batch since the durable checkpoint lose their files at once:
+// the write-ahead log does not refer to them, and has their uploads (O3).
+func (t *Tier) AbandonLeaving() {
+	for _, s := range t.leaving {
+		t.abandon(s)
+	}
+}
+
+func (t *Tier) abandon(s *segment) {
+	s.abandoned, s.truncateDue = true, false
+	t.st.directRanges.drop(s, s.size)
+}
+
+// AcceptMissing reports whether an upload from the write-ahead log explains one of Store.Missing, and then completes the eviction.
+func (t *Tier) AcceptMissing(at Position) bool {
+	s := t.find(at)
+	if s == nil || at.Pos > 0 || !s.upload.Exists() || s.recalling {
+		return false
+	}
+	t.leave(s)
+	if s.residence == Leaving {
+		t.abandon(s)
+	}
+	return true
+}
+
 // NoteAbsent makes a segment Leaving, now or when it gets its upload, because a transfer has removed its file. The store may
 // outlast that transfer.
 func (t *Tier) NoteAbsent(at Position) {
@@ -254,7 +281,8 @@ func (t *Tier) isUnsaved(s *segment) bool { return s.uploadedAt > t.st.durableOp
 // removable returns some Leaving segments whose files may go (O3).
 func (t *Tier) removable() (due []*segment) {
 	for _, s := range t.leaving {
-		if len(due) < removeBatchMax && !t.isUnsaved(s) {
+		unchanged := s.appendedAt <= t.st.durableOp && !s.dirty
+		if len(due) < removeBatchMax && (!t.isUnsaved(s) || s.abandoned && unchanged) {
 			due = append(due, s)
 		}
 	}

@@ -120,12 +120,12 @@ func (j *WriteJob) collect(st *Store, limit int) {
 }
 
 // addUnwritten adds unwritten batches of a tail, and returns the number of the first that it leaves. It passes over
-// those of dropped segments.
+// those of dropped and abandoned segments.
 func (j *WriteJob) addUnwritten(t *tail, limit int) (end uint64) {
 	size, most := 0, min(len(t.unwritten()), limit/batch.HeaderSize)
 	j.bufs, j.unverified = slices.Grow(j.bufs, most), slices.Grow(j.unverified, most)
 	for i, r := range t.unwritten() {
-		if r.seg.gone.Load() {
+		if !r.seg.takesWrites() {
 			continue
 		}
 		if !r.direct {

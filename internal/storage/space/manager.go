@@ -29,8 +29,6 @@ const (
 	// Critical means that half of that is gone too, or that the reserve is in use. The node takes messages from other
 	// nodes only if they need it for a quorum.
 	Critical
-	// Exhausted means that partitions have used half of their part of the reserve. The rest is for their checkpoints.
-	Exhausted
 )
 
 // Watermark returns the free bytes below which a disk of the given size is Full.
@@ -118,6 +116,21 @@ func (m *Manager) Admit(n int) bool {
 	return true
 }
 
+// Holds reports whether a backup has room for a batch of n bytes, beside those in flight. It does not block.
+//
+// Each counts twice, as in Admit. They may take half of the partitions' part of the reserve. The rest is for the checkpoint
+// that must precede the removal of any file.
+func (m *Manager) Holds(n int) bool {
+	return m == nil || m.total.Load() == 0 || 2*(m.promised.Load()+int64(n)) <= m.free.Load()+m.spendable()
+}
+
+// Promise counts a batch that a backup has taken, until it is in its segment.
+func (m *Manager) Promise(n int) {
+	if m != nil {
+		m.promised.Add(int64(n))
+	}
+}
+
 // Use is a kind of work that can wait for space.
 type Use int
 
@@ -125,7 +138,7 @@ const (
 	// Copying is a transfer from another node, or a restore.
 	Copying Use = iota
 	// Freeing may be the way out of a full disk: compaction, or the transfer of a replica that the next deletion may need
-	// for its quorum. It goes below the watermark, and counts on the reserve up to the level Exhausted.
+	// for its quorum. It goes below the watermark, and counts on half of the partitions' part of the reserve.
 	Freeing
 	// Replay writes the messages of the log to segments during a start.
 	Replay
@@ -242,7 +255,7 @@ func (m *Manager) measure() {
 	m.level.Store(int32(m.levelOf(free, total)))
 }
 
-// spendable returns how much the reserve may shrink before the level is Exhausted.
+// spendable returns how much the reserve may shrink before half of the partitions' part is gone.
 func (m *Manager) spendable() int64 {
 	floor, _ := m.reserveSize()
 	return max(m.reserve.held.Load()-(floor+m.reserve.peak.Load())/2, 0)
@@ -250,8 +263,6 @@ func (m *Manager) spendable() int64 {
 
 func (m *Manager) levelOf(free, total uint64) Level {
 	switch mark := Watermark(total); {
-	case free < mark/2 && m.spendable() == 0:
-		return Exhausted
 	case free < mark/2, m.reserve.held.Load() < m.reserve.peak.Load(): // Under a quota, only the second tells.
 		return Critical
 	case free < mark:

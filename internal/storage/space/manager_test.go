@@ -136,7 +136,7 @@ func TestReserveOutlastsAProgramThatKeepsFillingTheDisk(t *testing.T) {
 		r.raw.LeaveFree(0)
 		r.must(disk.Replace(r.Disk(), "metadata/superblock", [][]byte{make([]byte, 106)}))
 	}
-	if r.Level() != Exhausted {
+	if r.Level() != Critical || r.spendable() > 0 {
 		t.Errorf("level %d with a reserve of %d bytes", r.Level(), r.reserve.held.Load())
 	}
 	r.raw.LeaveFree(floor)
@@ -155,6 +155,19 @@ func TestOnlyWorkThatFreesSpaceCountsOnTheReserve(t *testing.T) {
 	r.must(r.Check(Freeing, smallFiles))
 	if !errors.Is(r.Check(Freeing, smallFiles+1), disk.ErrNoSpace) || !errors.Is(r.Check(Copying, 1), disk.ErrNoSpace) {
 		t.Error("work may use what checkpoints need")
+	}
+}
+
+func TestBackupLeavesRoomForACheckpoint(t *testing.T) {
+	r := newRig(t)
+	r.raw.LeaveFree(0)
+	r.Tend()
+	const batch = smallFiles / 4
+	for _, want := range []bool{true, true, false} {
+		if r.Holds(batch) != want {
+			t.Fatalf("with %d bytes in flight it has room: %t", r.promised.Load(), !want)
+		}
+		r.Promise(batch)
 	}
 }
 
