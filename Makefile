@@ -218,7 +218,7 @@ upgrade-from/%:
 		$(LESS_GC) $(GO) -C "$$source" build -o "$$PWD/bin/earlier/$*/galgo" ./cmd/galgo
 	TEST_EARLIER_RELEASE="$$PWD/bin/earlier/$*/galgo" \
 		$(SUMMARIZE) $(GO_TEST) ./test -run '^Test(NodeUpgradedTooEarly$(if $(filter $(PREVIOUS),$*),|$(BESIDE_PREVIOUS)))$$'
-BESIDE_PREVIOUS = RollingUpgrade|TransferBetweenReleases|GoClientAtTheEarlierRelease|EarlierReleaseGrows|DowngradeAfterAChangeOfShards|PodsAreUpgradedAndScaled
+BESIDE_PREVIOUS = RollingUpgrade|StartWithQueuesOfALargerNode|TransferBetweenReleases|GoClientAtTheEarlierRelease|EarlierReleaseGrows|DowngradeAfterAChangeOfShards|PodsAreUpgradedAndScaled
 
 .PHONY: failover
 failover: ## how long clients stand still when a node is killed, silent or cut off, and how primaries even out

@@ -23,7 +23,7 @@ import (
 // Nodes with little memory live through loads that are far larger than it, and start again.
 func TestLoadsInLittleMemory(t *testing.T) {
 	testenv.Long(t)
-	loads := map[string]func(*release){"queue": growQueue, "readers": readSlowly, "producers": produceInAllSizes}
+	loads := map[string]func(*release){"queue": func(r *release) { growQueue(r, 2) }, "readers": readSlowly, "producers": produceInAllSizes}
 	for _, c := range []struct{ nodes, mebibytes int }{{1, 256}, {1, 512}, {3, 256}, {3, 512}} {
 		for name, load := range loads {
 			t.Run(fmt.Sprintf("%s/%dx%dMiB", name, c.nodes, c.mebibytes), func(t *testing.T) {
@@ -56,9 +56,28 @@ func TestLoadsInLittleMemory(t *testing.T) {
 	}
 }
 
-// growQueue leaves a dead letter and a waiting job for ever more keys, until the queue begins no new jobs.
-func growQueue(r *release) {
-	const keys, reason = 50_000, "the payment provider has declined the card, and gives no reason for it"
+// A node with ample memory lets its queues grow as far as 0.5.0 did on any node. With TEST_EARLIER_RELEASE, that fills them.
+func TestStartWithQueuesOfALargerNode(t *testing.T) {
+	testenv.Long(t)
+	r := newRelease(t, 1)
+	s := r.fleet[0]
+	s.env = append(s.env, "GALGO_SYSTEM_SHARDS=1", "GALGO_KAFKA_ANONYMOUS_USER=iggy")
+	s.binary, s.unset = earlierRelease, "GALGO_WAL_"
+	r.start()
+	growQueue(r, 1) // Most keys fit if none has a waiting job, and their index is the largest part.
+	s.stop()
+	s.limitMemory(t, shippedBinary(t), 512<<20)
+	r.start()
+	r.eventually(0, "produce s.t job", "")
+	s.mustHaveSurvived(nil) // It takes a checkpoint as it stops.
+	r.start()
+	r.eventually(0, "topic delete s.t --yes", "")
+	s.mustHaveSurvived(nil)
+}
+
+// growQueue leaves a dead letter for ever more keys, and their other jobs waiting, until the queue begins no new jobs.
+func growQueue(r *release, jobsPerKey int) {
+	const keys, reason = 50_000, "the payment provider has declined the card, and gives no reason for order "
 	ctx, c := r.t.Context(), r.dial(0)
 	r.eventually(0, "topic create s.t", "")
 	r.eventually(0, "queue create s.t q --ordered --dead-letter-stops-key", "")
@@ -71,7 +90,7 @@ func growQueue(r *release) {
 	}
 	for round := 0; ; round++ {
 		var records []*kgo.Record
-		for i := range 2 * keys {
+		for i := range jobsPerKey * keys {
 			records = append(records, kgo.KeyStringRecord(fmt.Sprint(round, "-", i%keys), "job"))
 		}
 		r.check(k.ProduceSync(ctx, records...).FirstErr())
@@ -84,7 +103,7 @@ func growQueue(r *release) {
 			}
 			acks := client.AckAll(jobs, client.AckReject)
 			for i := range acks {
-				acks[i].Reason = reason
+				acks[i].Reason = fmt.Sprint(reason, i)
 			}
 			r.check(c.Queue("s.t", "q").Acknowledge(ctx, acks))
 			left -= len(jobs)

@@ -251,7 +251,7 @@ func boolByte(v bool) byte {
 }
 
 // DecodeCheckpoint decodes and validates a checkpoint. The error wraps ErrCheckpoint. Every
-// checkpoint that it accepts encodes back to the same bytes.
+// checkpoint that it accepts encodes back to the same bytes. It shares the memory of b.
 func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 	return decodeCheckpoint(b, (*Checkpoint).Validate)
 }
@@ -301,7 +301,7 @@ func decodeCheckpoint(b []byte, validate func(*Checkpoint) error) (*Checkpoint, 
 			d.payers(c)
 		}
 		if le.Uint32(b[4:]) >= checkpointQueues {
-			c.queues = append([]byte(nil), d.Bytes("queues", d.Uint64("queues"))...)
+			c.queues = slices.Clip(d.Bytes("queues", d.Uint64("queues")))
 		}
 		if le.Uint32(b[4:]) >= checkpointCopied {
 			d.sourceAndLosses(c)

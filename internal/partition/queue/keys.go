@@ -38,17 +38,28 @@ func (o Order) occupies(s State) bool {
 }
 
 // keyIndex finds the messages of a key. It follows from the runs, so it is not stored, and nothing may depend on its layout.
+// Each fact has a map of its own, because millions of keys may have only the first.
 type keyIndex struct {
-	lines map[uint64]line
-	freed []uint64 // the keys that may be free and have Waiting messages
+	busy map[uint64]uint64 // messages
+	// unstarted has the end of a key's Ready message if that has had no attempt.
+	unstarted map[uint64]uint64
+	// waiting may have offsets that have left that state since, so that a removal needs no search.
+	waiting map[uint64]spans
+	freed   []uint64 // the keys that may be free and have Waiting messages
 }
 
-type line struct {
-	busy uint64 // messages
-	// unstarted is the end of the key's Ready message if that has had no attempt, or 0.
-	unstarted uint64
-	// waiting may have offsets that have left that state since, so that a removal needs no search.
-	waiting spans
+func setKey[V any](m *map[uint64]V, key uint64, value V) {
+	if *m == nil {
+		*m = map[uint64]V{}
+	}
+	(*m)[key] = value
+}
+
+func deleteKey[V any](m *map[uint64]V, key uint64) {
+	delete(*m, key)
+	if len(*m) == 0 { // A map never shrinks.
+		*m = nil
+	}
 }
 
 // spans is a heap of ranges of offsets, with the lowest first. A revived or delayed message joins a line in its middle.
@@ -80,45 +91,45 @@ func (q *queue) finish(r Run) {
 
 func (q *queue) isOrdered(r Run) bool { return r.Key != 0 && q.order != Unordered }
 
-func (q *queue) isBusy(key uint64) bool { return q.keys.lines[key].busy > 0 }
+func (q *queue) isBusy(key uint64) bool { return q.keys.busy[key] > 0 }
 
 func (q *queue) enterKey(r Run) {
 	if !q.isOrdered(r) || r.State != Waiting && !q.order.occupies(r.State) {
 		return
 	}
-	l := q.keys.lines[r.Key]
-	switch last := len(l.waiting) - 1; {
-	case r.State != Waiting:
-		l.busy += r.Len()
-		if r.State == Ready && r.Attempts == 0 {
-			l.unstarted = r.To
-		}
-	case last >= 0 && l.waiting[last].to == r.From:
-		l.waiting[last].to = r.To
-	default:
-		heap.Push(&l.waiting, span{r.From, r.To})
+	if r.State == Waiting {
+		q.joinLine(r)
+		return
 	}
-	q.storeLine(r.Key, l)
+	setKey(&q.keys.busy, r.Key, q.keys.busy[r.Key]+r.Len())
+	if r.State == Ready && r.Attempts == 0 {
+		setKey(&q.keys.unstarted, r.Key, r.To)
+	}
+}
+
+func (q *queue) joinLine(r Run) {
+	line := q.keys.waiting[r.Key]
+	if last := len(line) - 1; last >= 0 && line[last].to == r.From {
+		line[last].to = r.To
+	} else {
+		heap.Push(&line, span{r.From, r.To})
+		setKey(&q.keys.waiting, r.Key, line)
+	}
+	if !q.isBusy(r.Key) {
+		q.keys.freed = append(q.keys.freed, r.Key)
+	}
 }
 
 func (q *queue) leaveKey(r Run) {
-	if q.isOrdered(r) && q.order.occupies(r.State) {
-		l := q.keys.lines[r.Key]
-		l.busy -= r.Len()
-		if r.State == Ready {
-			l.unstarted = 0
-		}
-		q.storeLine(r.Key, l)
+	if !q.isOrdered(r) || !q.order.occupies(r.State) {
+		return
 	}
-}
-
-func (q *queue) storeLine(key uint64, l line) {
-	if q.keys.lines == nil {
-		q.keys.lines = map[uint64]line{}
+	if r.State == Ready {
+		deleteKey(&q.keys.unstarted, r.Key)
 	}
-	q.keys.lines[key] = l
-	if l.busy == 0 {
-		q.keys.freed = append(q.keys.freed, key)
+	q.keys.busy[r.Key] -= r.Len() // advanceKeys removes the entry, unless the key gets busy again first.
+	if !q.isBusy(r.Key) {
+		q.keys.freed = append(q.keys.freed, r.Key)
 	}
 }
 
@@ -162,24 +173,25 @@ func (q *queue) setOrder(order Order) {
 // advanceKeys makes the next message of each free key Ready, as of a time in ms.
 func (q *queue) advanceKeys(now uint64) {
 	for _, key := range q.keys.freed {
-		l := q.keys.lines[key]
-		if l.busy > 0 {
+		if q.isBusy(key) {
 			continue
 		}
-		next, ok := q.nextWaiting(&l.waiting)
+		line := q.keys.waiting[key]
+		next, ok := q.nextWaiting(&line)
+		if line == nil {
+			deleteKey(&q.keys.waiting, key)
+		} else {
+			q.keys.waiting[key] = line
+		}
 		if !ok {
-			delete(q.keys.lines, key)
+			deleteKey(&q.keys.busy, key)
 			continue
 		}
-		q.keys.lines[key] = l
 		q.finish(next)
 		next.State, next.Time = Ready, now/1000*1000
 		q.insert(next)
 	}
 	q.keys.freed = nil
-	if len(q.keys.lines) == 0 { // A map never shrinks.
-		q.keys.lines = nil
-	}
 }
 
 // nextWaiting takes the lowest message of a line.
@@ -229,7 +241,7 @@ func (c *change) begin(r Run) {
 		c.rewound.add(Run{From: r.From, To: r.To, Key: r.Key, State: Waiting})
 	default:
 		c.move(r, Run{State: Waiting})
-		if end := c.keys.lines[r.Key].unstarted; end > r.From { // It gives way.
+		if end := c.keys.unstarted[r.Key]; end > r.From { // It gives way.
 			c.move(Run{From: end - 1, To: end, Key: r.Key, State: Ready}, Run{State: Waiting})
 		}
 	}

@@ -316,3 +316,15 @@ func TestARevivedMessageGoesBeforeOneThatHasNotStarted(t *testing.T) {
 	p.changes(Revive, 0, 1)
 	p.expect(take(1, 9), "1-2#2")
 }
+
+// A start must load as many as an earlier release has let the queue take.
+func TestDeadLettersOfManyKeysTakeLessThanTheirEstimate(t *testing.T) {
+	const keys = 120_000
+	before, q := heapBytes(), &queue{order: DeadStop}
+	for offset := range uint64(keys) {
+		q.insert(Run{From: offset, To: offset + 1, Key: offset*0x9e3779b97f4a7c15 | 1, State: Dead, Cause: Rejected})
+	}
+	if memory := int64(heapBytes() - before); memory > int64(q.size()/2) {
+		t.Errorf("they take %d bytes, and count as %d", memory, q.size())
+	}
+}

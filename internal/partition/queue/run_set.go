@@ -314,6 +314,18 @@ func (p *page) appendRest(b []byte) []byte {
 	return append(b, p.packed...)
 }
 
+func (s *runSet) packedSize() (size int) {
+	const fieldsSize = 32 // of most runs that are not packed yet, without the reason
+	for _, p := range s.pages {
+		if p.unpacked == nil {
+			size += fieldsSize + len(p.first.Reason) + len(p.packed)
+		} else {
+			size += fieldsSize*len(p.unpacked) + int(p.reasonBytes)
+		}
+	}
+	return size
+}
+
 // append writes the same bytes as appendRuns, mostly by copying.
 func (s *runSet) append(b []byte) []byte {
 	b = appendNumbers(b, s.runs)

@@ -11,6 +11,7 @@ func (t *Table) Append(b []byte) []byte {
 	if len(t.queues) == 0 {
 		return b
 	}
+	b = slices.Grow(b, t.packedSize()) // Growing run by run would leave five times the table as garbage.
 	b = appendNumbers(b, t.clocks.wall, t.clocks.leases, t.clocks.retries, uint64(len(t.queues)))
 	for _, q := range t.queues {
 		b = q.Counters.append(appendNumbers(b, uint64(q.id), q.epoch, q.next, bit(q.turn.backlogFirst), q.turn.from, q.turn.to))
@@ -33,6 +34,19 @@ func (t *Table) Append(b []byte) []byte {
 		}
 	}
 	return b
+}
+
+// packedSize estimates the bytes that Append writes.
+func (t *Table) packedSize() (size int) {
+	for _, q := range t.queues {
+		for s := range q.sets {
+			size += q.sets[s].packedSize()
+		}
+		for _, set := range q.rewound {
+			size += set.packedSize()
+		}
+	}
+	return size
 }
 
 func (q *queue) needsLevel6() bool {

@@ -174,7 +174,7 @@ func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, promis
 	}
 	var ckpt *partition.Checkpoint
 	if row.head.Op > 0 {
-		if ckpt, err = partition.DecodeCheckpoint(row.blob); err != nil {
+		if ckpt, err = partition.SkimCheckpoint(row.blob); err != nil { // The machine validates the queues as it loads them.
 			return fmt.Errorf("group %d: %w", s.ID, err)
 		}
 	}

@@ -53,22 +53,42 @@ func sizeOfRows(rows []tableRow) (size int) {
 	return size
 }
 
-func appendTable(b []byte, rows []tableRow) []byte {
-	le := binary.LittleEndian
-	b = le.AppendUint32(b, uint32(len(rows)))
-	b = slices.Grow(b, sizeOfRows(rows)) // Growing row by row would leave five times the table as garbage.
+// ownPieceFrom is the size in bytes from which the checkpoint of a row is not copied for a write.
+const ownPieceFrom = 16 << 10
+
+// tablePieces encodes a table. The pieces share the memory of its large rows.
+func tablePieces(rows []tableRow) (pieces [][]byte) {
+	le, copied := binary.LittleEndian, sizeOfRows(rows)
+	for i := range rows {
+		if n := len(rows[i].blob); n >= ownPieceFrom {
+			copied -= n
+		}
+	}
+	b := le.AppendUint32(make([]byte, 0, 4+copied), uint32(len(rows))) // Growing row by row would leave five times the table as garbage.
 	for i := range rows {
 		r := &rows[i]
-		b = le.AppendUint64(b, uint64(r.id))
-		b = le.AppendUint64(b, r.incarnation)
-		b = r.head.AppendHeader(b)
-		if r.memberID == 0 && r.membership == nil {
-			b = append(le.AppendUint32(b, uint32(len(r.blob))), r.blob...)
-			continue
+		length, extended := uint32(len(r.blob)), r.memberID != 0 || r.membership != nil
+		if extended {
+			length |= rowExtended
 		}
-		b = append(le.AppendUint32(b, uint32(len(r.blob))|rowExtended), r.blob...)
-		membership := r.membership.Append(nil)
-		b = append(le.AppendUint16(le.AppendUint64(b, r.memberID), uint16(len(membership))), membership...)
+		b = le.AppendUint64(le.AppendUint64(b, uint64(r.id)), r.incarnation)
+		b = le.AppendUint32(r.head.AppendHeader(b), length)
+		if len(r.blob) >= ownPieceFrom {
+			pieces, b = append(pieces, slices.Clip(b), r.blob), b[len(b):]
+		} else {
+			b = append(b, r.blob...)
+		}
+		if extended {
+			membership := r.membership.Append(nil)
+			b = append(le.AppendUint16(le.AppendUint64(b, r.memberID), uint16(len(membership))), membership...)
+		}
+	}
+	return append(pieces, b)
+}
+
+func appendTable(b []byte, rows []tableRow) []byte {
+	for _, piece := range tablePieces(rows) {
+		b = append(b, piece...)
 	}
 	return b
 }
@@ -181,7 +201,7 @@ func (t tableStore) write(number uint64, rows []tableRow) (snapshot.Sum, error) 
 	for i := range rows {
 		h.CreatedAt = max(h.CreatedAt, rows[i].head.Timestamp)
 	}
-	section := snapshot.Section{Kind: sectionTable, Version: sectionVersion, Data: [][]byte{appendTable(nil, rows)}}
+	section := snapshot.Section{Kind: sectionTable, Version: sectionVersion, Data: tablePieces(rows)}
 	return t.Write(number, h, []snapshot.Section{section})
 }
 

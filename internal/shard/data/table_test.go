@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"errors"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -153,5 +154,18 @@ func TestTableMustBeTheOneNamed(t *testing.T) {
 		if _, err := tablesOf(c.cfg).read(c.p); !errors.Is(err, c.want) || !strings.Contains(err.Error(), ".ckpt") {
 			t.Errorf("%s: %v, want %v with the file", name, err, c.want)
 		}
+	}
+}
+
+func TestLargeRowsAreNotCopied(t *testing.T) {
+	var rows []tableRow
+	for i, size := range []int{ownPieceFrom, 10, ownPieceFrom + 1, ownPieceFrom} {
+		rows = append(rows, row(vsr.GroupID(i+1), 1, strings.Repeat("x", size)))
+		rows[i].memberID = uint64(i % 3)
+	}
+	pieces := tablePieces(rows)
+	got, err := decodeTable(bytes.Join(pieces, nil))
+	if err != nil || !reflect.DeepEqual(got, rows) || &pieces[1][0] != &rows[0].blob[0] {
+		t.Errorf("%d rows come back from %d pieces, or they are copies: %v", len(got), len(pieces), err)
 	}
 }
