@@ -13,8 +13,8 @@ import (
 const GCPercent = 300
 
 const (
-	gcPercentMin = 50
-	// garbageBytes pays for the part of a collection that does not depend on the heap.
+	gcPercentMin = 30
+	// garbageBytes is the least garbage that pays for the part of a collection that does not depend on the heap.
 	garbageBytes = 64 << 20
 )
 
@@ -22,7 +22,7 @@ const (
 // proportion to the whole heap, but a collection takes time only for the scannable part. Batches have no pointers, so
 // garbage in proportion to them would multiply the memory of a busy server, and save nothing.
 func gcPercentFor(live, scannable uint64) int {
-	percent := (100*garbageBytes + GCPercent*scannable) / max(live, 1)
+	percent := max(100*garbageBytes, GCPercent*scannable) / max(live, 1)
 	const step = 10 // Each change stops all goroutines for a moment.
 	return int(min(max(percent, gcPercentMin), GCPercent)) / step * step
 }

@@ -4,7 +4,7 @@ import "galgo"
 
 // unwrittenMax limits the bytes of a group's batches that are not in a segment yet. They accumulate
 // while the disk is slow or failing, and above the limit the group accepts no requests. All groups
-// together may exceed Config.TailsBytes by the same amount. A higher limit costs memory and does
+// together may exceed tailCache.limit by the same amount. A higher limit costs memory and does
 // not speed up producers.
 const unwrittenMax = 8 << 20
 
@@ -30,10 +30,10 @@ type throttle struct {
 func (t *throttle) tooFarBehind(g *dataGroup) bool {
 	f := g.machine.Frontier()
 	yields := f.Importing() && (!f.Copying() || g.importsNext())
-	if yields && (t.ckpt.bytes > logLimitFactor/2*t.ckpt.walLimit || t.memory.all.bytes > t.memory.all.limit) {
+	if yields && (t.ckpt.bytes > logLimitFactor/2*t.ckpt.walLimit || t.memory.all.bytes > t.memory.limit()) {
 		return true
 	}
-	return t.ckpt.overdue() || g.machine.Store().Unwritten() > unwrittenMax || t.memory.all.bytes > t.memory.all.limit+unwrittenMax
+	return t.ckpt.overdue() || g.machine.Store().Unwritten() > unwrittenMax || t.memory.all.bytes > t.memory.limit()+unwrittenMax
 }
 
 // failing reports whether segment writes or checkpoints are failing, which may last indefinitely.

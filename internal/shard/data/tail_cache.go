@@ -6,13 +6,20 @@ import "container/list"
 // page cache has the others, and memory that is kept longer only leaves the CPU caches.
 const cachedTails = 8
 
+// While the disk is behind, the tails grow to their limit, whatever that is. A larger one gains only larger writes, and so
+// nothing unless many partitions share it. So it is busyTailBytes for each busy partition, and at least tailsBytesMin.
+const (
+	busyTailBytes = 128 << 10
+	tailsBytesMin = 48 << 20
+)
+
 // tailCache limits the total size of the tails of a shard. A tail holds the newest batches of a
 // partition in memory for polls, and thousands of them add up.
 type tailCache struct {
 	*env
 	segments *segmentWriter
 
-	all     tailTotal // limited by Config.TailsBytes
+	all     tailTotal // see limit
 	written tailTotal // the part that is in segments too
 }
 
@@ -38,6 +45,12 @@ func newTailCache(e *env, segments *segmentWriter, cfg *Config) *tailCache {
 		tc.written.limit = cachedTails * int64(cfg.TailBytes)
 	}
 	return tc
+}
+
+// limit returns the bytes that all tails may have now.
+func (tc *tailCache) limit() int64 {
+	busy := max(int64(tc.all.holders.Len()), tc.segments.unsynced.Load())
+	return min(tc.all.limit, max(tailsBytesMin, tc.written.limit/2*3, busy*busyTailBytes))
 }
 
 func (t *tailTotal) set(g *dataGroup, share *tailShare, now int64) {
@@ -70,14 +83,16 @@ func (tc *tailCache) remove(g *dataGroup) {
 // written. Batches that are not in a segment yet are written first, and a later call evicts them.
 // Their bytes already count as freed, so that no more tails are emptied than necessary.
 func (tc *tailCache) evict() {
-	for e := tc.written.holders.Front(); e != nil && tc.written.bytes > tc.written.limit; {
+	limit := tc.limit()
+	cached := min(tc.written.limit, max(limit-(tc.all.bytes-tc.written.bytes), 0)) // The cache gives way before a write is forced.
+	for e := tc.written.holders.Front(); e != nil && tc.written.bytes > cached; {
 		g := e.Value.(*dataGroup)
 		e = e.Next()
-		g.machine.Store().Evict(int(g.memory.all.bytes - (tc.written.bytes - tc.written.limit)))
+		g.machine.Store().Evict(int(g.memory.all.bytes - (tc.written.bytes - cached)))
 		tc.measure(g)
 	}
 	leaving := int64(0)
-	for e := tc.all.holders.Front(); e != nil && tc.all.bytes-leaving > tc.all.limit; {
+	for e := tc.all.holders.Front(); e != nil && tc.all.bytes-leaving > limit; {
 		g := e.Value.(*dataGroup)
 		e = e.Next()
 		if g.pause == 0 {

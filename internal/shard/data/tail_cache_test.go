@@ -74,3 +74,19 @@ func TestWrittenBatchesHaveTheirOwnLimit(t *testing.T) {
 		t.Errorf("%d bytes are in memory: %d of the oldest partition, and %d of the newest", all, oldest, newest)
 	}
 }
+
+func TestTailsFollowTheBusyPartitions(t *testing.T) {
+	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
+	const many = 2 * tailsBytesMin / busyTailBytes
+	for id := vsr.GroupID(1); id <= many; id++ {
+		d.Create(spec(id))
+	}
+	idle := d.memory.limit()
+	for id := vsr.GroupID(1); id <= many; id++ {
+		d.store(id, 10)
+	}
+	drive(d, exec)
+	if busy := d.memory.limit(); idle != tailsBytesMin || busy != 2*tailsBytesMin {
+		t.Errorf("the limit is %d bytes for idle partitions, and %d for busy ones", idle, busy)
+	}
+}
