@@ -89,8 +89,9 @@ func New(o Options, node backend.Backend) *Broker {
 	b.quotas = quota.NewMeter(node.View, o.Clock, b.limits, o.Logger)
 	b.limits.Watch(b.sampleLimits)
 	b.authn = authn.New(authn.Config{Backend: node, Clock: o.Clock, Hasher: o.Hasher, Limits: b.limits, Warn: b.Warn, Unthrottled: o.LoginsUnthrottled, SCRAM: b.OffersSCRAM})
-	b.compression = compression.NewPool(compression.Limits{Wait: b.limits.Wait, Charge: b.budget.Adjust})
-	b.fetch = fetch.New(fetch.Config{Backend: node, Clock: o.Clock, Limits: b.limits, Quotas: b.quotas, Memory: b.budget, Decompression: b.compression, Cold: o.Cold, Warn: b.Warn, ReadAheadMax: o.ReadAheadMax, ReadMemory: o.ByteBudget / 4})
+	b.compression = compression.NewPool(compression.Limits{Wait: b.limits.Wait, Charge: b.budget.Adjust, Budget: o.ByteBudget})
+	b.budget.SetAside(b.compression.Cached)
+	b.fetch = fetch.New(fetch.Config{Backend: node, Clock: o.Clock, Limits: b.limits, Quotas: b.quotas, Memory: b.budget, Decompression: b.compression, Cold: o.Cold, Warn: b.Warn, ReadAheadMax: o.ReadAheadMax, ReadMemory: b.budget.NewPart("read_memory", o.ByteBudget/4)})
 	b.groups = groups.New(groups.Config{
 		Backend: node, Clock: o.Clock, Fetch: b.fetch, Limits: b.limits, Audit: b.audit, Warn: b.Warn, Delivered: b.counters.Served, Timeout: o.ReplyTimeout, Isolated: o.Isolated,
 		Polls: o.Polls, Home: o.Home,
@@ -98,7 +99,7 @@ func New(o Options, node backend.Backend) *Broker {
 	b.transactions = transactions.New(transactions.Config{Backend: node, Clock: o.Clock, Limits: b.limits, Warn: b.Warn, Random: b.random, Leading: b.groups.Coordinating})
 	b.dispatch = dispatch.New(dispatch.Config{
 		Backend: node, Clock: o.Clock, Fetch: b.fetch, Node: o.Home.Replica, Timeout: o.ReplyTimeout, Isolated: o.Isolated, OwnStats: b.ownStats,
-		Random: b.random, Warn: b.Warn, Refused: b.limits.Refused, Delivered: b.counters.Served, SendCopies: b.sendCopies,
+		Random: b.random, Warn: b.Warn, Refused: b.limits.Refused, Delivered: b.counters.Served, SendCopies: b.sendCopies, ShardBytesMax: o.ShardQueueBytes,
 	})
 	b.queueMeter = b.dispatch.NewMeter()
 	b.limits.Watch(b.dispatch.Limits)
@@ -113,8 +114,10 @@ func (b *Broker) Limits() *limits.Registry { return b.limits }
 // Memory returns the pool that system.memory_budget sets.
 func (b *Broker) Memory() *limits.MemoryPool { return b.budget }
 
-// Usage returns the usage of the connection slots and of the memory budget.
-func (b *Broker) Usage() (connections, memory limits.Usage) { return b.slots.Usage(), b.budget.Usage() }
+// Usage returns the usage of the connection slots and of the whole memory budget.
+func (b *Broker) Usage() (connections, memory limits.Usage) {
+	return b.slots.Usage(), b.budget.BudgetUsage()
+}
 
 // OffersSCRAM reports whether Kafka's clients may sign in by SCRAM.
 func (b *Broker) OffersSCRAM() bool { return b.options.SCRAM != nil && b.options.SCRAM() }

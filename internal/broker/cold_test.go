@@ -214,10 +214,11 @@ func testColdMerge(t *testing.T, reading fetch.Reading) {
 }
 
 func TestRequestsLoseOnlyTheMemoryThatColdReadsHaveUsed(t *testing.T) {
-	pool := newRig(t).broker.Memory()
+	pool, used := newRig(t).broker.Memory(), int64(0)
+	pool.SetAside(func() int64 { return used })
 	eighth := pool.Size() / 8
-	for _, used := range []int64{eighth, 0} {
-		if pool.SetAside(func() int64 { return used }); !pool.TryAcquire(8 * eighth) {
+	for _, used = range []int64{eighth, 0} {
+		if !pool.TryAcquire(8 * eighth) {
 			t.Fatal("the largest request never fits")
 		}
 		if pool.Release(2 * eighth); pool.TryAcquire(eighth) != (used == 0) {

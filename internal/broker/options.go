@@ -89,6 +89,8 @@ type Options struct {
 	// ByteBudget limits the memory that the requests, polled messages and long responses of all
 	// connections hold. It must be at least ResponseMax. 0: 512 MiB.
 	ByteBudget int64
+	// ShardQueueBytes is the limit that the shards apply to their queues, for the report of limits; 0 if it is unknown.
+	ShardQueueBytes uint64
 	// ResponseMax is the most that one response reserves of the budget, in bytes. 0: 64 MiB.
 	ResponseMax int64
 

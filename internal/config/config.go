@@ -101,7 +101,7 @@ type WebSocket struct {
 // System has the settings of the whole process.
 type System struct {
 	Path         string   // the data directory
-	MemoryBudget ByteSize // for requests and polled messages of all connections
+	MemoryBudget ByteSize // see limits.MemoryPool
 	CachedBehind ByteSize // bytes at the end of a segment that stay in the page cache; 0: the system decides
 	Shards       int      // event loops that the partitions are spread over
 	Encryption   Encryption

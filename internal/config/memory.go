@@ -58,6 +58,11 @@ func (c *Config) FitMemory(s *Sources, memory ByteSize) {
 	if *budget > half && s.Of(name).Layer == LayerDefault {
 		*budget, s.of[name] = half, derived
 	}
+	const compaction = "data_maintenance.compaction.memory"
+	keys := &c.DataMaintenance.Compaction.Memory
+	if *keys > *budget/4 && s.Of(compaction).Layer == LayerDefault {
+		*keys, s.of[compaction] = *budget/4, derived
+	}
 	if *budget > left {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("%s = %v does not fit: the process may use %v of memory, which leaves %v for it; "+
 			"give the process more memory, or lower a budget that you have set", name, *budget, memory, left))

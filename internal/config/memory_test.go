@@ -11,3 +11,13 @@ func TestFitPartitions(t *testing.T) {
 		}
 	}
 }
+
+func TestCompactionFitsTheBudget(t *testing.T) {
+	for memory, want := range map[ByteSize]ByteSize{256 << 20: 16 << 20, 8 << 30: 64 << 20} {
+		c := Default()
+		c.FitMemory(&Sources{of: map[string]Source{}}, memory)
+		if got := c.DataMaintenance.Compaction.Memory; got != want {
+			t.Errorf("with %v of memory it has %v, want %v", memory, got, want)
+		}
+	}
+}

@@ -51,6 +51,8 @@ type Driver interface {
 
 // Engine holds the shards of one node and their shared state, and routes requests to them.
 type Engine struct {
+	Memory Memory
+
 	cache *datadir.PageCache // may be nil
 
 	meta      *meta.Shard

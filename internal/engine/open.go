@@ -218,6 +218,9 @@ func openShards(d disk.Disk, o Options) (*Engine, error) {
 	if err == nil {
 		o.Config.System.Shards, err = convertShards(e, d, cluster, &o)
 	}
+	if err == nil {
+		e.Memory = newMemory(&o, &e.retention.cleaners)
+	}
 	for i := 0; i < o.Config.System.Shards && err == nil; i++ {
 		err = e.openData(d, cluster, i, o)
 	}
@@ -309,7 +312,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		IsMemberIDIssued: func(id uint64) bool { return e.View().IsMemberIDIssued(id) },
 		Ranges:           o.Ranges, TransactionForgotten: limits{e}.transactionForgotten, CheckPlacement: e.checkPlacement,
 		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random, IsRemote: e.Locator.IsRemote, Histories: o.histories(e),
-		Clocks: o.Clocks, QueueBytes: cmp.Or(o.QueueBytes, min(uint64(c.QueuesMemory())/uint64(c.System.Shards), partition.ShardQueueBytesMax)), Applied: o.Applied,
+		Clocks: o.Clocks, QueueBytes: e.Memory.ShardQueueBytes, Applied: o.Applied,
 		NeverGathered: e.neverGathered(), AwaitsRaise: func() bool { return e.View().Level() < e.levelServed },
 		UnsyncedMax: max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})

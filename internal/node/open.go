@@ -151,7 +151,8 @@ func (n *Node) makeBroker() error {
 		Resizer: n.cluster.resizer(), MinReplicas: n.cfg.Cluster.ReplicasFloor(), Restorer: restorer{n.backups.restore}, Mirrors: n.mirrors, Backups: backupSettings(&n.cfg),
 		Upgrade:     n.upgrades.Upgrade,
 		Connections: n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
-		OwnStats: n.engine.Locator.OwnStats, Encrypted: n.cfg.System.Encryption.Enabled, SCRAM: func() bool { return n.resolved().SCRAM }, Cold: n.tier.cache,
+		ShardQueueBytes: n.engine.Memory.ShardQueueBytes,
+		OwnStats:        n.engine.Locator.OwnStats, Encrypted: n.cfg.System.Encryption.Enabled, SCRAM: func() bool { return n.resolved().SCRAM }, Cold: n.tier.cache,
 		IndependentTokens: n.cfg.Tokens.Independent, ExpiryGrace: expiryGrace,
 		LoginsUnthrottled: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),
 		PartitionsMax: n.cfg.Metadata.PartitionsMax, Isolated: n.cluster.isolated, CannotServe: n.cluster.cannotServe, CleanerDisabled: !n.cfg.DataMaintenance.Messages.Enabled,
@@ -162,6 +163,7 @@ func (n *Node) makeBroker() error {
 		},
 	}, n.backend)
 	n.broker.Memory().SetAside(n.tier.cache.Peak)
+	n.broker.Memory().SetAside(n.engine.Memory.OfCompaction)
 	if n.cluster != nil {
 		n.cluster.broker.Store(n.broker)
 	}

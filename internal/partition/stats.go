@@ -74,7 +74,7 @@ type ShardUsage struct {
 	Surplus                             uint64 // the sum of Machine.Surplus
 	Ranges                              uint64 // the sum of Transactions.Ranges
 	CheckpointBytes, CheckpointBytesMax uint64 // of the last checkpoint table
-	QueueBytes, QueueBytesMax           uint64 // see ShardQueueBytesMax
+	QueueBytes                          uint64 // see ShardQueueBytesMax
 	Unsynced, UnsyncedMax               uint64 // segments with unsynced writes, which keep their files open
 }
 

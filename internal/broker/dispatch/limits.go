@@ -1,10 +1,7 @@
 package dispatch
 
 import (
-	"cmp"
-
 	"galgo/internal/broker/limits"
-	"galgo/internal/partition"
 	"galgo/internal/partition/queue"
 )
 
@@ -28,16 +25,15 @@ func reasonsLimit(used uint64) limits.Limit {
 // can allow, because one with a lower setting is meant to reach that.
 func (s *Service) Limits() []limits.Limit {
 	var tracked, reasons, leased, bytes uint64
-	view, bytesMax := s.cfg.Backend.View(), uint64(partition.ShardQueueBytesMax)
+	view := s.cfg.Backend.View()
 	for source, status := range s.Led {
 		stats, _ := s.cfg.OwnStats(view, source.Partition)
 		tracked, reasons = max(tracked, status.Tracked()), max(reasons, status.ReasonBytes)
 		leased, bytes = max(leased, status.Messages[queue.Leased]), max(bytes, stats.Shard.QueueBytes)
-		bytesMax = cmp.Or(stats.Shard.QueueBytesMax, bytesMax) // It is the same in all shards.
 	}
 	return []limits.Limit{
 		trackedLimit(tracked), reasonsLimit(reasons),
-		{Name: limitLeased, Used: leased, Max: queue.LeasedMax}, {Name: LimitShardBytes, Used: bytes, Max: bytesMax},
+		{Name: limitLeased, Used: leased, Max: queue.LeasedMax}, {Name: LimitShardBytes, Used: bytes, Max: s.cfg.ShardBytesMax},
 	}
 }
 

@@ -31,6 +31,8 @@ type Config struct {
 	Node     membership.NodeID
 	Timeout  time.Duration // of one call of the backend
 	Isolated func() bool
+	// ShardBytesMax is the limit LimitShardBytes, which the shards apply.
+	ShardBytesMax uint64
 	// OwnStats is Backend.Stats for the replicas of this node, and asks no other.
 	OwnStats func(*metadata.View, *metadata.Partition) (partition.Snapshot, bool)
 	Random   func() uint64

@@ -53,8 +53,8 @@ type Config struct {
 	// while a CPU is idle. On a busy machine it costs a tenth of the throughput, because the messages have left the CPU
 	// cache by the time they are sent.
 	ReadAheadMax int
-	// ReadMemory limits the bytes that reads in progress load from files, besides Memory.
-	ReadMemory int64
+	// ReadMemory is the part of Memory for what reads in progress load from files. It may be nil.
+	ReadMemory *limits.MemoryPool
 }
 
 // Service creates the fetchers of a node. It is safe for concurrent use.
@@ -62,7 +62,6 @@ type Service struct {
 	access      *access.Service
 	cfg         Config
 	readAheads  *semaphore.Weighted // never waited for
-	reads       readMemory
 	times       TimeIndex
 	uploadTimes TimeIndex // within uploaded segments; it is not saved
 	keys        keyChecks
@@ -72,9 +71,8 @@ type Service struct {
 }
 
 func New(cfg Config) *Service {
-	readsMax := cmp.Or(cfg.ReadMemory, defaultReadMemory)
 	return &Service{
-		access: access.New(cfg.Clock, cfg.Warn), cfg: cfg, reads: readMemory{semaphore.NewWeighted(readsMax), readsMax},
+		access: access.New(cfg.Clock, cfg.Warn), cfg: cfg,
 		readAheads: semaphore.NewWeighted(int64(cmp.Or(cfg.ReadAheadMax, max(runtime.NumCPU()/2, 1)))),
 	}
 }
@@ -280,7 +278,7 @@ func (f *Fetcher) read(ctx context.Context, request *backend.PollRequest, resolv
 			return galgo.CodeOK, nil
 		}
 		disk := f.waiter.Waits().Start()
-		request.Suspect, err = f.service.reads.read(into)
+		request.Suspect, err = into.read(f.service.cfg.ReadMemory)
 		if disk.Stop(); into.Count > 0 {
 			f.cold.pause = 0
 		}

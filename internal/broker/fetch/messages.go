@@ -19,7 +19,7 @@ type Messages struct {
 	Release func()
 
 	plan      partition.Plan
-	share     readShare
+	loading   loading
 	abandoned bool // the backend may still write the plan, so this value must not be reused
 	kept      bool // see Keep
 	pool      *limits.MemoryPool

@@ -128,10 +128,9 @@ func (f *Fetcher) poll(ctx context.Context, p *metadata.Partition, r Request, aw
 		m.release()
 		return nil, code
 	case m.Count > 0:
-		m.Shrink() // The charge is only for the bytes, and a client may leave many responses unread.
 		m.setCharge(int64(m.Bytes) * copies)
 		f.ahead.follow(f.service, &r.PollRequest, m)
-		m.plan.ReleaseTail()
+		m.plan.KeepOnly(&m.Reply) // The charge is only for the bytes, and a client may leave many responses unread.
 	}
 	return m, galgo.CodeOK
 }

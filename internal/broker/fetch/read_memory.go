@@ -3,48 +3,38 @@ package fetch
 import (
 	"context"
 
-	"golang.org/x/sync/semaphore"
-
+	"galgo/internal/broker/limits"
 	"galgo/internal/partition"
 )
 
-// defaultReadMemory is for a Config that names no limit.
-const defaultReadMemory = 512 << 20
-
-// readMemory limits the memory into which files are being read. A read loads whole batches to verify them, however few of their
-// messages it wants, so the reservation for its response does not cover that.
-type readMemory struct {
-	free *semaphore.Weighted
-	size int64
-}
-
-// read runs the plan of m.
-func (r *readMemory) read(m *Messages) (suspect *partition.Position, _ error) {
-	m.share.readMemory, m.Gate = r, &m.share
-	defer func() {
-		m.share.release()
-		m.Gate = nil
-	}()
-	return m.plan.ReadOrSuspect(&m.Reply)
-}
-
-// readShare is the share of one read. It implements segment.WindowGate.
-type readShare struct {
-	*readMemory
+// loading is the memory into which one read is loading a file. A read loads whole batches to verify them, however few of their
+// messages it wants, so the reservation for its response does not cover that. It implements segment.LoadLimiter.
+type loading struct {
+	pool *limits.MemoryPool
 	held int64
 }
 
-// Admit first gives back the last share, because two reads that hold one could wait for each other. Holders never wait for
-// a client or another node, so nothing cancels the wait.
-func (h *readShare) Admit(bytes int) {
-	h.release()
-	h.held = min(int64(bytes), h.size)
-	_ = h.free.Acquire(context.Background(), h.held)
+// read runs the plan, and loads its files within a pool. If that is nil, they have no limit.
+func (m *Messages) read(pool *limits.MemoryPool) (suspect *partition.Position, _ error) {
+	if pool != nil {
+		m.loading.pool, m.Limiter = pool, &m.loading
+		defer func() {
+			m.loading.release()
+			m.Limiter = nil
+		}()
+	}
+	return m.plan.ReadOrSuspect(&m.Reply)
 }
 
-func (h *readShare) release() {
-	if h.held > 0 {
-		h.free.Release(h.held)
-		h.held = 0
-	}
+// WaitToLoad first releases the memory of the last load, because two reads that hold some could wait for each other. Holders
+// never wait for a client or another node, so nothing cancels the wait.
+func (l *loading) WaitToLoad(bytes int) {
+	l.release()
+	l.held = int64(bytes)
+	_ = l.pool.Acquire(context.Background(), l.held)
+}
+
+func (l *loading) release() {
+	l.pool.Release(l.held)
+	l.held = 0
 }

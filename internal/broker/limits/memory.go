@@ -21,8 +21,8 @@ const (
 	bypassTime   = time.Second
 )
 
-// MemoryPool bounds the bytes that the requests and responses of all clients hold. Four rules keep one client from
-// delaying the others:
+// MemoryPool bounds the bytes that the requests and responses of all clients hold. It shrinks by what its parts hold (see
+// NewPart), and they do by what it holds. Four rules keep one client from delaying the others:
 //
 //   - A reservation leaves as much free as it takes, up to an eighth of the pool. So large ones never shut out small ones.
 //   - Waiters are served by fair queueing, so a small one does not wait behind many large ones.
@@ -31,11 +31,12 @@ const (
 type MemoryPool struct {
 	name   string
 	size   int64
+	floor  int64 // see room
+	budget *budget
 	limits *Registry
 
 	mu        sync.Mutex
 	used      int64
-	aside     func() int64
 	waits     uint64
 	waiters   []*memoryWaiter // by finish
 	served    int64           // the virtual time of fair queueing: the bytes that each waiter has been entitled to so far
@@ -55,17 +56,15 @@ type memoryWaiter struct {
 	ready       chan struct{} // closed when granted is set
 }
 
-// NewMemoryPool returns a pool of size bytes. Its waits and disconnections are reported under the name.
+// NewMemoryPool returns a pool with a budget of its own, of size bytes. Its waits and disconnections are reported under the name.
 func (l *Registry) NewMemoryPool(name string, size int64) *MemoryPool {
-	return &MemoryPool{name: name, size: size, limits: l, aside: func() int64 { return 0 }, transfers: map[*Transfer]struct{}{}}
+	return l.newPool(newBudget(size), name, size, size/poolFloorFraction)
 }
 
-// SetAside keeps bytes free for a cache that does not give them back. A reservation that needs them is still granted when it is
-// the only one. bytes must not block.
-func (p *MemoryPool) SetAside(bytes func() int64) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.aside = bytes
+func (l *Registry) newPool(b *budget, name string, size, floor int64) *MemoryPool {
+	p := &MemoryPool{name: name, size: size, floor: floor, budget: b, limits: l, transfers: map[*Transfer]struct{}{}}
+	b.join(budgetMembers{pools: []*MemoryPool{p}})
+	return p
 }
 
 // Size returns the capacity of the pool in bytes.
@@ -83,7 +82,7 @@ func (p *MemoryPool) TryAcquire(n int64) bool {
 	p.mu.Lock()
 	ok := n == 0 || len(p.waiters) == 0 && p.fits(n)
 	if ok {
-		p.used += n
+		p.add(n)
 	}
 	p.mu.Unlock()
 	return ok
@@ -98,7 +97,7 @@ func (p *MemoryPool) tryAcquire(least, most int64) (granted int64, ok bool) {
 	return p.take(least, most), true
 }
 
-// Acquire waits for n bytes, which must not exceed the size of the pool. It fails only when the context ends.
+// Acquire waits for n bytes. If they exceed the size of the pool, it waits until that is empty. It fails only when the context ends.
 func (p *MemoryPool) Acquire(ctx context.Context, n int64) error {
 	_, err := p.AcquireRange(ctx, n, n)
 	return err
@@ -115,6 +114,8 @@ func (p *MemoryPool) AcquireRange(ctx context.Context, least, most int64) (grant
 		return granted, nil
 	}
 	w := &memoryWaiter{least: least, most: most, ready: make(chan struct{})}
+	p.budget.waiters.Add(1) // before enqueue looks at the budget, so that no release in another part goes unnoticed
+	defer p.budget.waiters.Add(-1)
 	if !p.enqueue(w) {
 		return w.granted, nil
 	}
@@ -125,7 +126,7 @@ func (p *MemoryPool) AcquireRange(ctx context.Context, least, most int64) (grant
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.waiters = slices.DeleteFunc(p.waiters, func(other *memoryWaiter) bool { return other == w })
-	p.used -= w.granted // It may have been granted at the same moment.
+	p.add(-w.granted) // It may have been granted at the same moment.
 	p.dispatch()
 	return 0, ctx.Err()
 }
@@ -163,29 +164,41 @@ func (p *MemoryPool) Adjust(n int64) {
 	if n == 0 {
 		return
 	}
+	if n < 0 {
+		defer p.budget.offer(p)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.used += n
+	p.add(n)
 	if p.used < 0 {
 		panic("limits: bug: more memory was released than was acquired")
 	}
 	p.dispatch()
 }
 
-// needed is how much must be free for a reservation of n bytes.
-func (p *MemoryPool) needed(n int64) int64 {
-	return min(n+min(n, p.size/headroomFraction)+p.aside(), p.size)
+func (p *MemoryPool) add(n int64) {
+	p.used += n
+	p.budget.used.Add(n)
 }
 
-func (p *MemoryPool) fits(n int64) bool { return p.used+p.needed(n) <= p.size }
+// needed is how much of the room of a pool must be free for a reservation of n bytes.
+func needed(n, room int64) int64 { return min(n+min(n, room/headroomFraction), room) }
+
+func (p *MemoryPool) fits(n int64) bool {
+	room := p.room()
+	return p.used+needed(n, room) <= room
+}
 
 // spare returns how much one response may take beyond its minimum: half of what is free below five eighths of the pool.
 // So any number of unread responses leave the rest of the pool to requests and to responses of the minimum size.
-func (p *MemoryPool) spare() int64 { return ((p.size-p.aside())/8*5 - p.used) / 2 }
+func (p *MemoryPool) spare() int64 { return (p.room()/8*5 - p.used) / 2 }
 
 func (p *MemoryPool) take(least, most int64) int64 {
-	n := max(least, min(most, p.spare()))
-	p.used += n
+	n := least
+	if most > least {
+		n = max(least, min(most, p.spare()))
+	}
+	p.add(n)
 	return n
 }
 
@@ -212,7 +225,7 @@ func (p *MemoryPool) dispatch() {
 }
 
 // relieve runs periodically while there are waiters. It lets them bypass a blocked waiter, and
-// aborts stalled transfers.
+// aborts stalled transfers, at last also in the other parts of the budget.
 func (p *MemoryPool) relieve() {
 	p.mu.Lock()
 	if len(p.waiters) == 0 {
@@ -220,17 +233,20 @@ func (p *MemoryPool) relieve() {
 		p.mu.Unlock()
 		return
 	}
-	now := p.limits.clock.Now()
+	now, stuck := p.limits.clock.Now(), false
 	switch {
 	case p.used < p.lowestUsed || now.Before(p.bypassUntil):
 		p.lowestUsed, p.lowestAt = p.used, now
 	case now.Sub(p.lowestAt) >= drainTimeout:
-		p.bypassUntil = now.Add(bypassTime)
-		p.dispatch()
+		p.bypassUntil, stuck = now.Add(bypassTime), p.room() < p.size
 	}
+	p.dispatch() // What is set aside shrinks without a release.
 	victims := p.chooseVictims(now)
 	p.limits.clock.AfterFunc(pressureInterval, p.relieve)
 	p.mu.Unlock()
+	if stuck {
+		victims = append(victims, p.budget.victimsBeside(p, now)...)
+	}
 	for _, t := range victims {
 		t.abortIfStalled(now)
 	}

@@ -157,9 +157,9 @@ func (p *MemoryPool) chooseVictims(now time.Time) (victims []*Transfer) {
 		bytes    int64
 	}
 	var stalled []candidate
-	var demand int64
+	demand, room := int64(0), p.room()
 	for _, w := range p.waiters {
-		demand = max(demand, p.needed(w.least))
+		demand = max(demand, needed(w.least, room))
 	}
 	for t := range p.transfers {
 		bytes := t.stalledBytes(now)
@@ -170,7 +170,7 @@ func (p *MemoryPool) chooseVictims(now time.Time) (victims []*Transfer) {
 	}
 	slices.SortFunc(stalled, func(a, b candidate) int { return cmp.Compare(b.bytes, a.bytes) })
 	for _, c := range stalled {
-		if demand <= p.size/2 {
+		if demand <= room/2 {
 			break
 		}
 		victims = append(victims, c.transfer)

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -28,12 +29,35 @@ const (
 
 // Server serves the reads of other nodes from the local replicas. It never passes one on.
 type Server struct {
-	local Local
-	clock clock.Clock
-	cold  partition.ColdSource
+	local  Local
+	clock  clock.Clock
+	cold   partition.ColdSource
+	memory atomic.Pointer[Memory]
 
 	mu    sync.Mutex
 	nodes [membership.NodesMax]servedNode
+}
+
+// Memory is the part of the node's budget for the polls that are being read. See limits.MemoryPool.
+type Memory interface {
+	AcquireRange(ctx context.Context, least, most int64) (granted int64, err error)
+	Release(bytes int64)
+}
+
+// LimitMemory makes polls wait for memory, and get shorter when it is scarce.
+func (s *Server) LimitMemory(m Memory) { s.memory.Store(&m) }
+
+// reserve lowers the size of a poll to the memory that it gets.
+func (s *Server) reserve(read *backend.Read) (release func()) {
+	m := s.memory.Load()
+	if m == nil {
+		return func() {}
+	}
+	const copies = 2 // the batches as read, and the response
+	wanted := int64(min(cmp.Or(max(read.Bytes, 0), pollBytesMax), pollBytesMax))
+	granted, _ := (*m).AcquireRange(context.Background(), copies*min(wanted, pollBytesMin), copies*wanted)
+	read.Bytes = int(granted / copies)
+	return func() { (*m).Release(granted) }
 }
 
 // servedNode is the work in progress for one other node.
@@ -142,9 +166,11 @@ func (s *Server) queuePoll(n *servedNode, p queuedPoll) {
 func (s *Server) runPolls(n *servedNode) {
 	buffers := pollBuffers.Get().(*pollBuffer)
 	for p, ok := s.nextPoll(n); ok; p, ok = s.nextPoll(n) {
+		release := s.reserve(&p.Read)
 		p.respond(s.poll(p.Read, buffers))
 		buffers.plan.Reset()
 		buffers.reply.Reset()
+		release()
 	}
 	pollBuffers.Put(buffers)
 }

@@ -66,7 +66,11 @@ func (p *Parts) announceUploads(ctx context.Context) {
 }
 
 // Attach lets the parts above the router answer other nodes. They need the router, so they cannot be among the options.
-func (s *Services) Attach(p *Parts) { s.parts.Store(p) }
+func (s *Services) Attach(p *Parts) {
+	budget := p.Broker.Memory()
+	s.Remote.LimitMemory(budget.NewPart("remote_read_memory", budget.Size()/4))
+	s.parts.Store(p)
+}
 
 // HandleCall serves a request of another node. The router responds to subjects that nobody knows, or serves yet.
 func (s *Services) HandleCall(from membership.NodeID, subject uint8, request []byte, respond func([]byte)) {

@@ -71,7 +71,7 @@ type Services struct {
 // New starts nothing. The caller runs the jobs of Parts.
 func New(o Options) *Services {
 	s, e := &Services{o: o}, o.Engine
-	s.Attach(new(Parts))
+	s.parts.Store(new(Parts))
 	s.Monitor = connectivity.New(connectivity.Options{
 		Self: o.Self, Nodes: e.Replicas().Nodes, Timeout: o.Timeout, Peers: o.Peers, Clock: o.Clock, Note: o.Note,
 		Local: e.Replicas(),

@@ -169,8 +169,8 @@ func TestCacheIsBounded(t *testing.T) {
 		})
 	}
 	polls.Wait()
-	if c := &p.cache; c.bytes > cacheBytesMax || c.bytes < cacheBytesMax/2 || len(c.entries) != c.recent.Len() {
-		t.Errorf("%d bytes in %d entries, of which the map has %d", c.bytes, c.recent.Len(), len(c.entries))
+	if c := &p.cache; p.Cached() > cacheBytesMax || p.Cached() < cacheBytesMax/2 || len(c.entries) != c.recent.Len() {
+		t.Errorf("%d bytes in %d entries, of which the map has %d", p.Cached(), c.recent.Len(), len(c.entries))
 	}
 }
 

@@ -4,11 +4,14 @@ import (
 	"container/list"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/zeebo/xxh3"
 )
 
 const (
+	// The cache takes this fraction of the node's budget, and at most cacheBytesMax.
+	cacheFraction = 8
 	cacheBytesMax = 32 << 20
 	// entryBytesMax keeps one large batch from evicting all others. Each of its readers gets an entry with the part that it
 	// reads next.
@@ -23,7 +26,8 @@ type cache struct {
 	mu      sync.Mutex
 	entries map[cacheKey][]*cacheEntry
 	recent  list.List // of *cacheEntry, most recently used first
-	bytes   int
+	limit   int64
+	bytes   atomic.Int64 // changed only with mu
 }
 
 // cacheKey identifies a batch, because the timestamps of a group's batches ascend, even across purges. The
@@ -36,6 +40,8 @@ type cacheEntry struct {
 	sum     uint64
 	element *list.Element
 }
+
+func (e *cacheEntry) size() int64 { return int64(len(e.body.bytes)) + entryOverhead }
 
 // get returns the part of a batch that begins closest before an offset. An entry may stay for days, so it is verified
 // like a batch from a disk.
@@ -70,8 +76,9 @@ func (c *cache) put(key cacheKey, y body) {
 		c.remove(c.entries[key][i])
 	}
 	e.element = c.recent.PushFront(e)
-	c.entries[key], c.bytes = append(c.entries[key], e), c.bytes+len(e.body.bytes)+entryOverhead
-	for c.bytes > cacheBytesMax {
+	c.entries[key] = append(c.entries[key], e)
+	c.bytes.Add(e.size())
+	for c.bytes.Load() > c.limit {
 		c.remove(c.recent.Back().Value.(*cacheEntry))
 	}
 }
@@ -82,5 +89,5 @@ func (c *cache) remove(e *cacheEntry) {
 	if len(c.entries[e.key]) == 0 {
 		delete(c.entries, e.key)
 	}
-	c.bytes -= len(e.body.bytes) + entryOverhead
+	c.bytes.Add(-e.size())
 }

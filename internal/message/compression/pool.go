@@ -1,6 +1,9 @@
 package compression
 
-import "context"
+import (
+	"cmp"
+	"context"
+)
 
 // Limits connects a Pool to the limits of its node.
 type Limits struct {
@@ -8,6 +11,8 @@ type Limits struct {
 	Wait func(resource string) (done func())
 	// Charge adds to the memory in use, or subtracts from it.
 	Charge func(bytes int64)
+	// Budget is the memory in bytes of which the cache takes a part; 0 if there is no limit.
+	Budget int64
 }
 
 // Pool compresses the batches of producers and decompresses those of polls, with separate slots so that neither
@@ -25,8 +30,13 @@ func NewPool(l Limits) *Pool {
 	slots := func(resource string) *Slots[[]byte] {
 		return NewSlots[[]byte](func() func() { return l.Wait(resource) })
 	}
-	return &Pool{compressors: slots("compression"), decompressors: slots("decompression"), charge: l.Charge}
+	p := &Pool{compressors: slots("compression"), decompressors: slots("decompression"), charge: l.Charge}
+	p.cache.limit = min(cmp.Or(l.Budget/cacheFraction, cacheBytesMax), cacheBytesMax)
+	return p
 }
+
+// Cached returns the bytes in the cache. It does not block.
+func (p *Pool) Cached() int64 { return p.cache.bytes.Load() }
 
 // with calls work with the empty buffer of a slot. The buffer for a large batch counts as memory in use, and is not kept.
 func (p *Pool) with(slots *Slots[[]byte], plainSize int, work func(buffer *[]byte)) {

@@ -39,8 +39,8 @@ var (
 	bytesOut         = define(counter, "galgo_delivered_bytes_total", "Size of the batches that clients read at this node.")
 	connections      = define(gauge, "galgo_connections", "Open connections of clients.")
 	connectionsMax   = define(gauge, "galgo_connections_limit", "Maximum number of client connections.")
-	budgetUsed       = define(gauge, "galgo_memory_budget_used_bytes", "Memory used by requests and responses.")
-	budgetMax        = define(gauge, "galgo_memory_budget_limit_bytes", "Memory limit for requests and responses.")
+	budgetUsed       = define(gauge, "galgo_memory_budget_used_bytes", "Memory used by all parts of system.memory_budget.")
+	budgetMax        = define(gauge, "galgo_memory_budget_limit_bytes", "The size of system.memory_budget.")
 	budgetWaits      = define(counter, "galgo_memory_budget_waits_total", "Times that a request waited for the memory budget.")
 )
 

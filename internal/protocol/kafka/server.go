@@ -30,7 +30,7 @@ type Server struct {
 	offsetsCursors offsetsCursors
 
 	// requestMemory limits the encoded requests in memory, and decodedMemory their decoded form.
-	// Both are separate from the broker's memory budget, because handlers wait for that budget
+	// Each is a part of its own in the broker's memory budget, because handlers wait for the next
 	// while they hold their request.
 	requestMemory, decodedMemory *limits.MemoryPool
 	// reservationMax, half of a pool, is the most that one request may reserve. A JoinGroup holds
@@ -43,9 +43,9 @@ type Server struct {
 func New(b *broker.Broker, cfg *config.Config, issuers *issuer.Set, log *slog.Logger) *Server {
 	s := &Server{broker: b, cfg: cfg, log: log, mechanisms: mechanismsOf(b), issuers: issuers}
 	most := int64(max(cfg.System.MemoryBudget/4, cfg.MessageBus.MaxMessageSize))
-	s.requestMemory = b.Limits().NewMemoryPool("kafka_request_memory", most)
-	s.decodedMemory = b.Limits().NewMemoryPool("kafka_decoded_memory", most)
-	s.tokenMemory = b.Limits().NewMemoryPool("kafka_token_memory", tokenMemoryMax)
+	s.requestMemory = b.Memory().NewPart("kafka_request_memory", most)
+	s.decodedMemory = b.Memory().NewPart("kafka_decoded_memory", most)
+	s.tokenMemory = b.Memory().NewPart("kafka_token_memory", tokenMemoryMax)
 	s.reservationMax = most / 2
 	s.add(frontAPIs())
 	s.data = newDataState(cfg, b)

@@ -40,11 +40,8 @@ type cleanerLane struct {
 	running *cleaning
 }
 
-// A short pass takes two seconds at most, and a quarter of the memory.
-const (
-	shortPassTicks         = 200
-	shortPassMemoryDivisor = 4
-)
+// A short pass takes two seconds at most.
+const shortPassTicks = 200
 
 // groupCleaning is the cleaner's state for one group.
 type groupCleaning struct {
@@ -247,7 +244,7 @@ func (c *cleaner) ended(p *cleaning, err error) {
 
 // shortPassConfig returns the resources of a short pass, with a new salt.
 func (c *cleaner) shortPassConfig() compaction.Config {
-	cfg := compaction.Config{Memory: c.cfg.CleanerMemory / shortPassMemoryDivisor, Disk: c.cfg.Disk, CheckSpace: c.checkSpace}
+	cfg := compaction.Config{Memory: c.cfg.CleanerMemory / shard.ShortPassDivisor, Disk: c.cfg.Disk, CheckSpace: c.checkSpace}
 	binary.LittleEndian.PutUint64(cfg.Salt[:], c.cfg.Random())
 	binary.LittleEndian.PutUint64(cfg.Salt[8:], c.cfg.Random())
 	return cfg

@@ -87,7 +87,7 @@ type Config struct {
 	Histories *Histories
 	// Clocks times the leases and delays of queues.
 	Clocks sched.Clocks
-	// QueueBytes replaces partition.ShardQueueBytesMax, unless it is 0.
+	// QueueBytes is the size of all queues from which each has only a share; at most partition.ShardQueueBytesMax.
 	QueueBytes uint64
 	// Limits supplies the retention rules between passes. If it is nil, only Shard.Retain applies
 	// retention.

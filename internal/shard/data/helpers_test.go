@@ -74,7 +74,7 @@ func newData(t *testing.T, d *memdisk.Disk, change func(*Config)) (*Shard, *manu
 	exec := &manual{}
 	c := Config{
 		Disk: d, Clock: stillClock{}, Executor: exec, Replication: replica.Replication{Founders: 1}, Pipeline: 32,
-		WALFileSize: 64 << 10, WALLimit: 1 << 40, TailBytes: 1 << 20, TailsBytes: 1 << 30, Vault: testVault,
+		WALFileSize: 64 << 10, WALLimit: 1 << 40, TailBytes: 1 << 20, TailsBytes: 1 << 30, QueueBytes: partition.ShardQueueBytesMax, Vault: testVault,
 		Fail: func(err error) { t.Errorf("the shard gave up: %v", err) }, Note: func(string, ...any) {},
 	}
 	if change != nil {
@@ -90,7 +90,7 @@ func newData(t *testing.T, d *memdisk.Disk, change func(*Config)) (*Shard, *manu
 func dataConfig(t *testing.T, d *memdisk.Disk, exec sched.Executor) Config {
 	return Config{
 		Disk: d, Clock: stillClock{}, Executor: exec, Replication: replica.Replication{Founders: 1}, Pipeline: 32,
-		WALFileSize: 64 << 10, WALLimit: 1 << 40, TailBytes: 1 << 20, TailsBytes: 1 << 30, Vault: testVault,
+		WALFileSize: 64 << 10, WALLimit: 1 << 40, TailBytes: 1 << 20, TailsBytes: 1 << 30, QueueBytes: partition.ShardQueueBytesMax, Vault: testVault,
 		Fail: func(err error) { t.Errorf("the shard gave up: %v", err) }, Note: func(string, ...any) {},
 	}
 }

@@ -1,11 +1,6 @@
 package data
 
-import (
-	"cmp"
-	"sync/atomic"
-
-	"galgo/internal/partition"
-)
+import "sync/atomic"
 
 // queueMemory shares the memory of a shard among its queues.
 type queueMemory struct {
@@ -21,8 +16,6 @@ type queueMemory struct {
 
 // creatorsInterval is the age in µs at which queueMemory.byCreator is counted again.
 const creatorsInterval = 1e6
-
-func (m *queueMemory) limit() uint64 { return cmp.Or(m.cfg.QueueBytes, partition.ShardQueueBytesMax) }
 
 // measure updates the size of a group's queues.
 func (m *queueMemory) measure(g *dataGroup) {
@@ -43,7 +36,7 @@ func (m *queueMemory) resize(g *dataGroup, bytes uint64) {
 // three quarters of what the other users leave, and a queue half of what its user's other queues leave of that. So the large
 // ones stop while there is still room for the others.
 func (m *queueMemory) isCrowded(g *dataGroup, id uint32, now int64) bool {
-	limit, used := m.limit(), m.bytes.Load()
+	limit, used := m.cfg.QueueBytes, m.bytes.Load()
 	if used < limit {
 		m.byCreator = nil
 		return false

@@ -16,7 +16,7 @@ func (d *Shard) Revalidating() bool { return d.pauses.Revalidating() }
 // Usage returns how much of the shard's limits its groups use. It is safe for concurrent use.
 func (d *Shard) Usage() partition.ShardUsage {
 	return partition.ShardUsage{
-		Surplus: uint64(d.surplus.count.Load()), Ranges: uint64(d.transactions.ranges.Load()), QueueBytes: d.queueMemory.bytes.Load(), QueueBytesMax: d.queueMemory.limit(),
+		Surplus: uint64(d.surplus.count.Load()), Ranges: uint64(d.transactions.ranges.Load()), QueueBytes: d.queueMemory.bytes.Load(),
 		Unsynced: uint64(d.segments.unsynced.Load()), UnsyncedMax: uint64(unsyncedFactor * d.segments.unsyncedMax),
 		CheckpointBytes: d.ckpt.size.Load(), CheckpointBytesMax: snapshot.SizeMax,
 	}

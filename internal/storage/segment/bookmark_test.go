@@ -21,9 +21,7 @@ func TestPollsOfSingleMessagesReadLittleMoreThanThose(t *testing.T) {
 		if !p.OnDisk() || reply.Count != 1 || reply.First != offset {
 			t.Fatalf("a poll at offset %d has got %d messages from offset %d, on disk: %t", offset, reply.Count, reply.First, p.OnDisk())
 		}
-		for _, b := range reply.buffers {
-			windows += len(b)
-		}
+		windows += reply.buffered
 	}
 	if mean := windows / messages; mean > 16*size {
 		t.Errorf("a poll of %d bytes reads %d", size, mean)

@@ -233,12 +233,11 @@ func (p *Plan) OnDisk() bool { return len(p.spans) > 0 }
 // Reset empties the plan, so that it keeps no batch in memory.
 func (p *Plan) Reset() {
 	clear(p.spans)
-	p.ReleaseTail()
+	p.releaseTail()
 	*p = Plan{spans: p.spans[:0], memory: p.memory, holds: p.holds, cold: coldRead{segments: p.cold.segments[:0]}}
 }
 
-// ReleaseTail lets go of the batches in memory, of which a reply holds those that it needs. The plan must not be read again.
-func (p *Plan) ReleaseTail() {
+func (p *Plan) releaseTail() {
 	clear(p.memory)
 	p.memory = p.memory[:0]
 	p.holds.Release()

@@ -23,23 +23,22 @@ type Reply struct {
 	// Memos has an entry for each chunk, as far as it reaches. Unless that is nil, readers of the same verified bytes may keep
 	// a value there that they derive from them, such as the checksum of their protocol. It is 0 after a verification.
 	Memos []*atomic.Uint64
-	// Gate, unless it is nil, may delay each part of a file that is about to be loaded.
-	Gate WindowGate
+	// Limiter, unless it is nil, may delay each part of a file that is about to be loaded.
+	Limiter LoadLimiter
 
 	// Only the first and the last batch can be partial. A partial batch gets a new header.
-	headers *[2][batch.HeaderSize]byte // allocated separately, so that a Reply can be moved
-	slices  int                        // headers in use
-	buffers [][]byte                   // reused for reading; buffers[:used] hold this reply
-	used    int
-	taken   buffer.Holds // of buffers
-	holds   buffer.Holds // of the chunks from the tail
-	passed  int          // bytes of hidden batches
+	headers  *[2][batch.HeaderSize]byte // allocated separately, so that a Reply can be moved
+	slices   int                        // headers in use
+	buffers  buffer.Holds               // into which it has read or decompressed
+	buffered int                        // bytes of those, and of the ones that are too small or too large for a buffer.Buffer
+	holds    buffer.Holds               // of the chunks from the tail
+	passed   int                        // bytes of hidden batches
 
 	decompressed []byte // the unused end of a buffer, for the next decompressed batch
 }
 
-// WindowGate lets the owner of a Reply limit the memory of reads that are in progress.
-type WindowGate interface{ Admit(bytes int) }
+// LoadLimiter lets the owner of a Reply limit the memory of reads that are in progress.
+type LoadLimiter interface{ WaitToLoad(bytes int) }
 
 // Read fills the reply, and verifies every batch in it. It may run on any goroutine while the store
 // keeps changing, but calls on one plan must not overlap.
@@ -120,68 +119,61 @@ func (r *Reply) Reset() {
 	clear(r.Chunks)
 	clear(r.Memos)
 	r.Memos = r.Memos[:0]
-	r.taken.Release() // A reply that kept its buffers would multiply them by the most readers that have ever waited at once.
-	clear(r.buffers)
-	r.Chunks, r.buffers, r.decompressed = r.Chunks[:0], r.buffers[:0], nil
-	r.Bytes, r.Count, r.First, r.Last, r.slices, r.used, r.passed = 0, 0, 0, 0, 0, 0, 0
+	r.releaseBuffers() // A reply that kept them would multiply them by the most readers that have ever waited at once.
+	r.Chunks = r.Chunks[:0]
+	r.Bytes, r.Count, r.First, r.Last, r.slices, r.passed = 0, 0, 0, 0, 0, 0
+}
+
+func (r *Reply) releaseBuffers() {
+	r.buffers.Release()
+	r.buffered, r.decompressed = 0, nil
 }
 
 // Memory returns the bytes that the reply keeps.
-func (r *Reply) Memory() (bytes int) {
-	for _, b := range r.buffers {
-		bytes += cap(b)
-	}
+func (r *Reply) Memory() int {
+	bytes := r.buffered
 	for _, b := range r.holds {
 		bytes += b.Size()
 	}
 	return bytes
 }
 
-// Shrink copies the chunks if they keep far more memory than their size, as a few messages of a large batch do.
-func (r *Reply) Shrink() {
+// KeepOnly lets go of all memory but that of the messages which the plan has read into r. It copies them if they keep far more
+// than their size, as a few messages of a large batch do. The plan must not be read again.
+func (p *Plan) KeepOnly(r *Reply) {
+	p.releaseTail()
 	const slack = 8 << 10 // A copy would not be worth its time.
 	if r.Memory() <= 2*r.Bytes+slack {
 		return
 	}
 	joined, memory := buffer.Join(r.Chunks...)
 	r.holds.Release()
-	r.taken.Release()
-	clear(r.buffers)
-	r.buffers, r.used, r.decompressed = append(r.buffers[:0], joined), 1, nil
-	r.taken.Add(memory)
-	memory.Release()
+	r.releaseBuffers()
+	r.own(joined, memory)
 	for i, chunk := range r.Chunks {
 		r.Chunks[i], joined = joined[:len(chunk):len(chunk)], joined[len(chunk):]
 	}
 }
 
-// buffer returns n bytes that stay untouched until the reply is reused.
-func (r *Reply) buffer(n int) []byte {
-	for i := r.used; i < len(r.buffers); i++ {
-		if cap(r.buffers[i]) >= n {
-			r.buffers[i], r.buffers[r.used] = r.buffers[r.used], r.buffers[i]
-			r.used++
-			return r.buffers[r.used-1][:n]
-		}
-	}
-	b, memory := buffer.Take(n)
-	r.taken.Add(memory)
+// own takes over the caller's hold of some bytes.
+func (r *Reply) own(b []byte, memory *buffer.Buffer) []byte {
+	r.buffers.Add(memory)
 	memory.Release()
-	r.buffers = append(r.buffers, b)
-	last := len(r.buffers) - 1
-	r.buffers[last], r.buffers[r.used] = r.buffers[r.used], r.buffers[last]
-	r.used++
+	r.buffered += len(b)
 	return b
 }
 
-// window is buffer for the next part of a file. While the reply is empty it reuses the earlier buffers, because any number
+// buffer returns n bytes that stay untouched until the reply is reused.
+func (r *Reply) buffer(n int) []byte { return r.own(buffer.Take(n)) }
+
+// window is buffer for the next part of a file. While the reply is empty it releases the earlier buffers, because any number
 // of hidden batches may precede the first message.
 func (r *Reply) window(n int) []byte {
-	if r.Gate != nil {
-		r.Gate.Admit(n)
-	}
 	if r.Count == 0 {
-		r.used, r.decompressed = 0, nil
+		r.releaseBuffers()
+	}
+	if r.Limiter != nil {
+		r.Limiter.WaitToLoad(n)
 	}
 	return r.buffer(n)
 }

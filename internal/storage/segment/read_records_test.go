@@ -32,10 +32,6 @@ func TestRecordsAreReadAheadOnlyForTheSameFetch(t *testing.T) {
 	}
 }
 
-type gateFunc func(bytes int)
-
-func (f gateFunc) Admit(bytes int) { f(bytes) }
-
 func TestBatchThatDoesNotFitIsNotRead(t *testing.T) {
 	r := withRecords(t, 2, 3*windowPiece)
 	r.must(r.save())
@@ -43,12 +39,12 @@ func TestBatchThatDoesNotFitIsNotRead(t *testing.T) {
 	var p Plan
 	r.st.Plan(Query{Count: 99, Bytes: 5 * windowPiece}, &p)
 	p.Decompression.PassThrough = compression.All
-	buffer := bytes.Repeat([]byte{1}, windowMax)
+	log := r.st.segments[0]
+	r.must(truncateFile(r.st.cfg.Disk, truncation{log.logName, log.size/2 + batch.HeaderSize})) // A read beyond that header fails.
 	var reply Reply
-	reply.Gate = gateFunc(func(int) { reply.buffers = [][]byte{buffer} })
 	r.must(p.Read(&reply))
-	if read := len(bytes.TrimRight(buffer, "\x01")); reply.Count != 3 || read != reply.Bytes+batch.HeaderSize {
-		t.Errorf("%d bytes are read for %d messages in %d bytes", read, reply.Count, reply.Bytes)
+	if reply.Count != 3 {
+		t.Errorf("got %d messages, want 3", reply.Count)
 	}
 }
 
@@ -57,7 +53,7 @@ func TestOneMessageDoesNotKeepItsBatch(t *testing.T) {
 	window := reply.window(1 << 20)
 	reply.append(append(window[:0], "head"...))
 	reply.append(append(window[5000:5000], "message"...))
-	reply.Shrink()
+	new(Plan).KeepOnly(&reply)
 	clear(window)
 	if got := string(bytes.Join(reply.Chunks, []byte(" "))); got != "head message" || reply.Memory() > 100 {
 		t.Errorf("the chunks %q keep %d bytes", got, reply.Memory())

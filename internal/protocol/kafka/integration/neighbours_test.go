@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"io"
 	"net"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -59,6 +60,15 @@ func TestUnreadFetchResponsesDelayNobody(t *testing.T) {
 		if _, err := io.CopyN(io.Discard, busy, size); err != nil || size < 50_000 {
 			t.Fatalf("a busy consumer has lost its response of %d bytes: %v", size, err)
 		}
+	}
+}
+
+func TestRequestsDrawFromTheBudget(t *testing.T) {
+	t.Parallel()
+	n := kafkatest.Start(t)
+	n.Dial().Write(append(binary.BigEndian.AppendUint32(nil, 500_000), 0, 0, 0, 9, 0, 0, 0, 1))
+	for !strings.Contains(n.Do("GET /metrics", "").Body, "\ngalgo_memory_budget_used_bytes 500000\n") {
+		runtime.Gosched()
 	}
 }
 
