@@ -383,7 +383,9 @@ func (r *checkedTier) removes(file string) {
 	if !evicted || !has || status.MemberID != member || status.Transferring || !w.model.hasSegment(s) {
 		return
 	}
-	if w.cover.TierEvicted++; status.Saved < s.op {
+	w.cover.TierEvicted++
+	mayLackRoom := w.plan.faults[faultFull] || w.plan.faults[faultSpace] // for a checkpoint; the next start then needs only the log
+	if status.Saved < s.op && !mayLackRoom {
 		w.fail("evict", "%v removes %s with a checkpoint at op %d, before the upload of op %d", r.n, file, status.Saved, s.op)
 	}
 	if _, err := w.tier.uploads.read(s.upload); err != nil {
