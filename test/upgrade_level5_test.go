@@ -224,7 +224,10 @@ func (r *release) fillMirror(name string) {
 	r.source.createTopic(mirroredTopic(name), nil, mirroredValues(0)...)
 	_, err := r.dial(0).Admin().CreateMirror(r.t.Context(), client.MirrorRequest{
 		Name: name, Credentials: &client.MirrorCredentials{Username: "iggy", Password: "iggy"},
-		MirrorSettings: client.MirrorSettings{Brokers: r.source.kafka, Topics: []string{mirroredTopic(name)}, Security: client.MirrorSecurity{Mechanism: "PLAIN"}},
+		MirrorSettings: client.MirrorSettings{
+			Brokers: r.source.kafka, Topics: []string{mirroredTopic(name)}, Security: client.MirrorSecurity{Mechanism: "PLAIN"},
+			Without: []string{client.MirrorSchemas, client.MirrorDenials, client.MirrorProtected},
+		},
 	})
 	r.check(err)
 	r.awaitMirror(name, 0)
