@@ -30,7 +30,7 @@ func deniedReader(n int) string { return fmt.Sprint(policy.UserPrefix, "reader-"
 func (s *sourceCluster) addPrerequisite() {
 	switch has := &s.has; {
 	case !oneIn(s.rng, 12):
-	case s.isGalgo && has.schemas < prerequisitesMax && oneIn(s.rng, 2):
+	case s.isGalgo && !s.w.plan.schemas && has.schemas < prerequisitesMax && oneIn(s.rng, 2): // The ids of clients here would stop the mirror.
 		has.schemas++
 	case has.denials < prerequisitesMax:
 		has.denials++

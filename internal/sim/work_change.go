@@ -42,7 +42,21 @@ func (c *client) change(kind work) {
 	c.changes++
 	c.begun()
 	c.w.cover.Changes++
+	if kind == workGrow || kind == workShrink {
+		c.fence(in)
+	}
 	r.attempt()
+}
+
+// fence stands in for the broker, which these clients pass by. Without a fence, a topic with an ordered queue keeps its partitions.
+func (c *client) fence(in changeInput) {
+	view := c.w.model.metadata.View()
+	t, err := view.Topic(galgo.NamedID(in.stream), galgo.NamedID(in.topic))
+	if err != nil || c.node.engine == nil || !view.NeedsFence(t, t.Partitions+1, t.Options.KeyHash) {
+		return
+	}
+	step := metadata.KeyMoveStep{Stream: t.Stream, Topic: t.ID, CreatedAt: t.CreatedAt, From: t.Options.KeyMoves(), To: schema.MoveFenced}
+	c.node.engine.Metadata(metadata.Request{Operation: schema.OperationStepKeyMove, Body: step.Encode()}, func(metadata.Response) {})
 }
 
 func (c *client) drawChange(kind work) (changeInput, schema.Operation, []byte) {
