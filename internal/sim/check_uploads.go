@@ -384,8 +384,11 @@ func (r *checkedTier) removes(file string) {
 		return
 	}
 	w.cover.TierEvicted++
-	mayLackRoom := w.plan.faults[faultFull] || w.plan.faults[faultSpace] // for a checkpoint; the next start then needs only the log
-	if status.Saved < s.op && !mayLackRoom {
+	isInLog := func(b storedSend) bool {
+		return s.Edition == 0 && b.op > status.Saved && b.generation == s.Generation && b.base <= s.last
+	}
+	// Without room for a checkpoint, the upload in the log is enough for a file to which the log does not refer.
+	if status.Saved < s.op && (!r.n.wasFull || slices.ContainsFunc(w.model.group(vsr.GroupID(name.Group)).sends, isInLog)) {
 		w.fail("evict", "%v removes %s with a checkpoint at op %d, before the upload of op %d", r.n, file, status.Saved, s.op)
 	}
 	if _, err := w.tier.uploads.read(s.upload); err != nil {

@@ -93,6 +93,7 @@ func (f fullDisks) fill(n *node, left int64) {
 	f.w.cover.countFault(faultFull)
 	f.w.logf("the disk of n%d has %d bytes left", n.id, left)
 	n.disk.LeaveFree(left)
+	n.wasFull = true
 }
 
 func (f fullDisks) free() {

@@ -88,7 +88,7 @@ func (h *history) note(r *changeRecord, outcomes []outcome, ended int64) {
 		if o.input.kind == renameTopic && o.code == galgo.CodeInvalidTopicName && r.client.w.schemas.hasHadSubjects(o.input.stream, o.input.topic, o.input.other) {
 			continue // The model has no schemas.
 		}
-		if (o.input.kind == createPartitions || o.input.kind == deletePartitions) && o.code == galgo.CodeTransientNotAccepted {
+		if r.mayLackFence && o.code == galgo.CodeTransientNotAccepted {
 			continue // The change has lacked its fence, and the model has no queues.
 		}
 		h.add(r.client.index, o.input, r.began, changeOutput{o.code == galgo.CodeOK, o.code}, ended)

@@ -284,6 +284,7 @@ func (s *nemesis) fill() bool {
 	if n == nil {
 		return false
 	}
+	n.wasFull = true
 	keep := s.rng.Int64N(2000)
 	if keep%2 == 0 {
 		s.inject(n, memdisk.Fault{Class: memdisk.FullCopyOnWrite, Times: memdisk.Forever, Keep: keep})

@@ -73,6 +73,7 @@ type node struct {
 	bandwidth     bandwidth
 	space         *space.Manager
 	lackedReserve bool           // at its last start, the reserve was below its floor
+	wasFull       bool           // a fault has filled its disk at some time
 	keptFull      bool           // its disk reports little free space, whatever it frees
 	engine        *engine.Engine // nil while it is down
 	serving                      // Zero while it is down.

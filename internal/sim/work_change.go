@@ -24,6 +24,8 @@ type changeRecord struct {
 	born    uint64 // session.born when it was first sent
 	began   int64
 	tries   int
+	// mayLackFence means that it changes partitions in a run with ordered queues.
+	mayLackFence bool
 }
 
 // change begins a metadata operation. A client may have one at a time.
@@ -42,7 +44,8 @@ func (c *client) change(kind work) {
 	c.changes++
 	c.begun()
 	c.w.cover.Changes++
-	if kind == workGrow || kind == workShrink {
+	r.mayLackFence = (kind == workGrow || kind == workShrink) && c.w.plan.work.queues.controls
+	if r.mayLackFence {
 		c.fence(in)
 	}
 	r.attempt()

@@ -34,11 +34,10 @@ func describeSCRAMCredentials(r *request, q *kmsg.DescribeUserSCRAMCredentialsRe
 	times := timesNamed(q.Users, func(u kmsg.DescribeUserSCRAMCredentialsRequestUser) string { return u.Name })
 	for _, name := range slices.Sorted(maps.Keys(times)) {
 		result := kmsg.DescribeUserSCRAMCredentialsResponseResult{User: name}
-		u, known := view.User(galgo.NamedID(name))
-		if known {
+		if u, known := view.User(galgo.NamedID(name)); known {
 			result.CredentialInfos = scramInfos(u)
 		}
-		if !known || len(result.CredentialInfos) == 0 && !isFromMirror(&q.UnknownTags) { // A mirror asks only whether it exists.
+		if len(result.CredentialInfos) == 0 {
 			result.ErrorCode, result.ErrorMessage = kerr.ResourceNotFound.Code, new("the user does not exist, or has no keys for SCRAM")
 		}
 		response.Results = append(response.Results, result)
