@@ -24,7 +24,7 @@ var carriedParts = []string{client.MirrorSchemas, client.MirrorDenials, client.M
 // exportedProtection is a part of the first line of an export.
 type exportedProtection struct {
 	Protected bool `json:"protected,omitempty"`
-	// Denied has the principals that are denied reads. DeniedHidden means that there are some, but the user may not list ACLs.
+	// Denied has the principals that are denied reads. DeniedHidden means that there may be some, but the user may not list ACLs.
 	Denied       []string `json:"denied_readers,omitempty"`
 	DeniedHidden bool     `json:"denied_readers_hidden,omitempty"`
 }
@@ -66,8 +66,10 @@ func (t *topicMeaning) protection(ctx context.Context) (p exportedProtection, _ 
 	}
 	p.Protected = isOn(d.Topic, galgo.OptionProtected)
 	acls, err := t.topic.client.Admin().ACLs(ctx, "")
-	if isHidden(err) {
+	code, _ := galgo.CodeOf(err)
+	if code == galgo.CodeUnauthorized {
 		p.DeniedHidden, err = t.topic.client.Admin().HasReadDenials(ctx, t.topic.stream, t.topic.topic)
+		p.DeniedHidden = p.DeniedHidden || isHidden(err)
 	}
 	if isHidden(err) {
 		return p, nil
@@ -142,7 +144,7 @@ func (m *importer) checkMarker(ctx context.Context) func(exportMarker) error {
 
 func (m *importer) checkProtection(ctx context.Context, want exportedProtection) error {
 	if want.DeniedHidden && !slices.Contains(m.without, client.MirrorDenials) {
-		return errors.New("the exported topic is denied to users whom its exporter may not list; export it as a user with the role viewer, or deny them this topic and give --without denials")
+		return errors.New("the exported topic may be denied to users whom its exporter may not list; export it as a user with the role viewer, or deny them this topic and give --without denials")
 	}
 	if !want.Protected && len(want.Denied) == 0 {
 		return nil
