@@ -47,10 +47,6 @@ func (c sourceClient) Denials(ctx context.Context) ([]source.ACL, error) {
 	})
 }
 
-func (c sourceClient) MissingUsers(_ context.Context, names []string) ([]string, error) {
-	return names, nil
-}
-
 // Schemas has pages of five versions.
 func (c sourceClient) Schemas(ctx context.Context, r adminapi.SchemaExportRequest) (adminapi.SchemaExport, error) {
 	return askSource(ctx, c, func() adminapi.SchemaExport {

@@ -14,8 +14,8 @@ type SchemaExport struct {
 	// Revision changes with the registry, and with the rights to read it.
 	Revision uint64   `json:"revision"`
 	Versions []Schema `json:"versions,omitempty"`
-	// Hidden counts the versions that the user may not read, although records that it may read can need them.
-	Hidden int `json:"hidden,omitempty"`
+	// IsPartial means that the user may not read some subject, or a future one. A record of any topic may need it.
+	IsPartial bool `json:"is_partial,omitempty"`
 	// Settings has the own ones of these subjects, and the effective ones of their contexts.
 	Settings map[string]SubjectSettings `json:"settings,omitempty"`
 	// LastIDs has the highest id of these contexts.

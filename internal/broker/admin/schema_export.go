@@ -3,13 +3,11 @@ package admin
 import (
 	"context"
 
-	"galgo"
 	"galgo/internal/api/adminapi"
-	"galgo/internal/api/topicname"
 	"galgo/internal/broker"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/schemas"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/subjects"
 )
 
@@ -28,6 +26,7 @@ func ExportSchemas(ctx context.Context, c *broker.Conn, who *authn.Identity, r a
 		return page
 	}
 	page.Settings, page.LastIDs = map[string]adminapi.SubjectSettings{}, map[string]uint32{}
+	page.IsPartial = !registry.MayReadSubject(policy.Wildcard)
 	addContext(&page, registry, "")
 	first, bytes := subjects.ParseName(r.Subject), 0
 	for s := range registry.Table().SubjectsFrom(first, subjects.WithDeleted) {
@@ -37,9 +36,8 @@ func ExportSchemas(ctx context.Context, c *broker.Conn, who *authn.Identity, r a
 		for v := range registry.Table().Versions(s.Name, r.Version, subjects.WithDeleted) {
 			e, refusal := registry.Version(s.Name, v.Number, subjects.WithDeleted)
 			switch {
-			case refusal != nil && isOfUnreadTopic(c.View(), who, s.Name):
 			case refusal != nil:
-				page.Hidden++
+				page.IsPartial = true
 			case bytes >= SchemaExportBytes:
 				page.Next = &adminapi.SchemaExportRequest{Subject: s.Name.String(), Version: v.Number}
 				return page
@@ -50,17 +48,6 @@ func ExportSchemas(ctx context.Context, c *broker.Conn, who *authn.Identity, r a
 		}
 	}
 	return page
-}
-
-// isOfUnreadTopic reports whether a subject that a user may not read is kept from it only with the records of a topic.
-func isOfUnreadTopic(view *metadata.View, who *authn.Identity, subject subjects.Name) bool {
-	name, hasTopic := subject.Topic()
-	stream, topic, isLegal := topicname.Split(name)
-	if !hasTopic || !isLegal {
-		return false
-	}
-	t, err := view.Topic(galgo.NamedID(stream), galgo.NamedID(topic))
-	return err == nil && !view.Allows(who.Actor, metadata.RulePoll, t.Stream, t.ID)
 }
 
 func addVersion(page *adminapi.SchemaExport, registry *schemas.Caller, e schemas.Entry) {

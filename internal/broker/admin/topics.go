@@ -92,7 +92,6 @@ func (c Caller) trimPartition(r adminapi.Trim) (first uint64, _ error) {
 	return first, err
 }
 
-// listKeepingUnread has only the topics that the user may see.
 func (c Caller) hasReadDenials(r adminapi.TopicOfStream) (bool, galgo.Code) {
 	e, code := broker.FindTopic(c.View(), c.Session(), r.Stream, r.Topic)
 	if code != galgo.CodeOK {
@@ -107,6 +106,7 @@ func (c Caller) hasReadDenials(r adminapi.TopicOfStream) (bool, galgo.Code) {
 	return false, galgo.CodeOK
 }
 
+// listKeepingUnread has only the topics that the user may see.
 func (c Caller) listKeepingUnread(adminapi.None) ([]string, galgo.Code) {
 	all, code := c.List(broker.Listing{Of: broker.LevelTopic})
 	if code != galgo.CodeOK {

@@ -46,7 +46,8 @@ func (f *Copier) CatchUp(ctx context.Context, m *mirrors.Mirror, s adminapi.Mirr
 
 // Follow copies the denials of the source, or all its ACLs. It proposes nothing if nothing has changed.
 func (f *Copier) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, _ adminapi.MirrorCredentials, from source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error) {
-	c := copying{backend: f.backend, mirror: m.ID, narrows: !s.ACLs, onlyDenials: !s.ACLs, removable: f.backend.View().Mirrors().ClaimedACLs(m.ID)}
+	c := copying{backend: f.backend, mirror: m.ID, narrows: !s.ACLs, onlyDenials: !s.ACLs, sparesUsers: m.IsGalgo && !s.ACLs}
+	c.removable = f.backend.View().Mirrors().ClaimedACLs(m.ID)
 	return f.copy(ctx, &c, m, &s, from, dryRun)
 }
 
@@ -94,13 +95,6 @@ func (f *Copier) copy(ctx context.Context, c *copying, m *mirrors.Mirror, s *adm
 		return nil, err
 	}
 	first := c.plan(f.backend.View())
-	if m.IsGalgo && len(first.oldDenies) > 0 {
-		c.departed, err = departedUsers(ctx, f.backend.View(), from, first.oldDenies)
-		if err != nil {
-			return nil, err
-		}
-		first = c.plan(f.backend.View())
-	}
 	if c.onlyDenials && first.isEmpty() { // That is the usual case, in which the records need not wait for a quorum.
 		return first.omissions, nil
 	}
@@ -131,10 +125,12 @@ type copying struct {
 	mirror  uint64
 	// onlyDenials leaves other ACLs as they are. narrows leaves out the denials that concern no copy.
 	onlyDenials, narrows bool
+	// sparesUsers keeps the denials of this cluster's users. A galgo source also drops those of a user that it deletes or renames,
+	// while the grants here stay.
+	sparesUsers bool
 	// removable has the claims from before the source was read, ascending. A later one may be of an ACL that is newer than the reading.
 	removable []mirrors.ACLSum
 	entries   []entry
-	departed  []string // see departedUsers
 	// added are claimed again if another node, which has read the source later, has given up their claims meanwhile.
 	added map[policy.Binding]bool
 }
@@ -173,9 +169,6 @@ func (c *copying) plan(view *metadata.View) (p plan) {
 	for _, o := range omissions {
 		p.omissions = append(p.omissions, c.withHarm(o))
 	}
-	for _, name := range c.departed {
-		p.omissions = append(p.omissions, adminapi.MirrorOmission{Kind: "acl", Name: policy.PrincipalOf(name), Reason: departedReason})
-	}
 	old := map[mirrors.ACLSum]bool{}
 	for _, sum := range c.removable {
 		own, _ := table.ACLClaims(c.mirror, sum)
@@ -193,8 +186,9 @@ func (c *copying) plan(view *metadata.View) (p plan) {
 		case !b.Deny && c.onlyDenials: // It is from a time when all ACLs followed.
 			delete(old, sum)
 		case others:
-		case b.Deny && slices.Contains(c.departed, policy.StoredName(b.Principal)):
+		case b.Deny && c.sparesUsers && isOfUser(view, b):
 			delete(old, sum)
+			p.omissions = append(p.omissions, adminapi.MirrorOmission{Kind: "acl", Name: b.Principal, Reason: fmt.Sprintf(sparedReason, b)})
 		case b.Deny:
 			p.oldDenies = append(p.oldDenies, b)
 		default:

@@ -1,6 +1,7 @@
 package acls
 
 import (
+	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 )
@@ -37,4 +38,11 @@ func appendForEachCopy(list []entry, view *metadata.View, mirror uint64, pattern
 		}
 	}
 	return list
+}
+
+const sparedReason = "the source no longer has %v, but a mirror gives no user of this cluster more rights; remove it with galgo acl remove, or delete the user"
+
+func isOfUser(view *metadata.View, b policy.Binding) bool {
+	_, exists := view.User(galgo.NamedID(policy.StoredName(b.Principal)))
+	return exists
 }

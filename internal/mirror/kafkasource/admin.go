@@ -94,27 +94,6 @@ func (c *cluster) listACLs(ctx context.Context, permission kmsg.ACLPermissionTyp
 	return all, refusal(r.ErrorCode, "Describe", "cluster", "")
 }
 
-// MissingUsers implements source.Cluster.
-func (c *cluster) MissingUsers(ctx context.Context, names []string) (missing []string, _ error) {
-	r, err := askAny[*kmsg.DescribeUserSCRAMCredentialsResponse](ctx, c, func() kmsg.Request {
-		req := new(kmsg.DescribeUserSCRAMCredentialsRequest)
-		for _, name := range names {
-			req.Users = append(req.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: name})
-		}
-		req.UnknownTags.Set(gaps.Tag, nil) // A user without keys then gets no error.
-		return req
-	})
-	if err != nil {
-		return nil, err
-	}
-	for _, user := range r.Results {
-		if user.ErrorCode != 0 {
-			missing = append(missing, user.User)
-		}
-	}
-	return missing, refusal(r.ErrorCode, "Describe", "cluster", "")
-}
-
 // Sizes implements source.Cluster. It does not count tiered storage.
 func (c *cluster) Sizes(ctx context.Context, of []source.Partition) ([]uint64, error) {
 	parts := partsOf(of)

@@ -236,36 +236,42 @@ func TestAUserThatLeavesTheSourceGainsNoRightAtTheStandby(t *testing.T) {
 	}
 	for _, user := range []string{"deleted", "pardoned"} {
 		s.check(s.there.CreateUser(ctx, client.UserSpec{Name: user, Password: "password"}))
-		s.check(s.here.CreateUser(ctx, client.UserSpec{Name: user, Password: "password"}))
 		s.check(s.there.Admin().AddACLs(ctx, denial(user)))
 	}
+	s.check(s.here.CreateUser(ctx, client.UserSpec{Name: "deleted", Password: "password"}))
 	s.check(s.admin.CreateMirror(ctx, s.request))
 	s.await("the denials", func() bool { return isDenied("deleted") && isDenied("pardoned") })
 	s.check(nil, s.there.DeleteUser(ctx, galgo.NamedID("deleted")))
+	s.check(s.there.CreateUser(ctx, client.UserSpec{Name: "deleted", Password: "of another person"}))
 	s.check(s.there.Admin().RemoveACLs(ctx, denial("pardoned")))
 	s.await("the pardon", func() bool { return !isDenied("pardoned") })
 	s.await("the report", func() bool { return strings.Contains(fmt.Sprint(s.status().Omissions), "User:deleted") })
 	if !isDenied("deleted") {
 		t.Error("the denial of a user that the source has deleted is gone")
 	}
+	s.check(s.admin.RemoveACLs(ctx, denial("deleted")))
+	s.await("the end of the report", func() bool { return len(s.status().Omissions) == 0 })
 }
 
 func TestAMirrorNeedsEachSchemaThatItsRecordsMayHave(t *testing.T) {
 	t.Parallel()
 	s, ctx := newStandby(t, kafkatest.Start(t)), t.Context()
 	s.from.Topic("orders", 1)
-	s.from.Topic("payments", 1)
-	s.register(s.there, "cents")
 	s.check(s.there.CreateUser(ctx, client.UserSpec{Name: "narrow", Password: "password"}))
 	s.check(s.there.Admin().GrantRole(ctx, "narrow", client.RoleGrant{Role: "viewer", Topics: []string{"orders"}}))
 	s.request.Credentials.Username, s.request.DryRun = "narrow", true
-	s.check(s.admin.CreateMirror(ctx, s.request))
-
-	s.check(s.there.Admin().Schemas().Register(ctx, client.SchemaProposal{Subject: "shop.Order", Type: "AVRO", Text: `"long"`}))
-	_, err := s.admin.CreateMirror(ctx, s.request)
-	if !strings.Contains(fmt.Sprint(err), "may not read 1 of") {
-		t.Errorf("with a hidden subject that is named after a record: %v", err)
+	isRefused := func() bool {
+		_, err := s.admin.CreateMirror(ctx, s.request)
+		return strings.Contains(fmt.Sprint(err), "may not read every subject")
+	}
+	if !isRefused() {
+		t.Error("a login that would miss the next subject is accepted")
 	}
 	s.check(s.there.Admin().AddACLs(ctx, client.ACL{Principal: "User:narrow", Resource: "subject", Name: "*", Operation: "read"}))
+	s.register(s.there, "cents")
 	s.check(s.admin.CreateMirror(ctx, s.request))
+	s.check(s.there.Admin().AddACLs(ctx, client.ACL{Principal: "User:narrow", Resource: "subject", Name: "payments-value", Operation: "read", Deny: true}))
+	if !isRefused() {
+		t.Error("a login that is denied a subject is accepted")
+	}
 }

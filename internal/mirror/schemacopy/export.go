@@ -17,7 +17,7 @@ func OfExport(pages []adminapi.SchemaExport, o Options) *Source {
 		for name, settings := range page.Settings {
 			s.settings[subjects.ParseName(name)] = settings
 		}
-		s.Hidden += page.Hidden
+		s.IsPartial = s.IsPartial || page.IsPartial
 		maps.Copy(s.lastIDs, page.LastIDs)
 	}
 	return s

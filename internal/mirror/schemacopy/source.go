@@ -44,9 +44,8 @@ type Options struct {
 type Source struct {
 	// Unsupported names the rules, metadata and settings that a copy would lose.
 	Unsupported []Note
-	// Hidden is the sum of adminapi.SchemaExport.Hidden.
-	Hidden   int
-	warnings []string
+	IsPartial   bool // see adminapi.SchemaExport
+	warnings    []string
 
 	versions []*adminapi.Schema
 	lastIDs  map[string]uint32                          // by context, with those of excluded subjects

@@ -134,8 +134,8 @@ func (f *Copier) copyAll(ctx context.Context, m *mirrors.Mirror, from registry, 
 	if err != nil {
 		return nil, fmt.Errorf("copy the schemas of the source: %w", err)
 	}
-	if all.Hidden > 0 {
-		reason := fmt.Sprintf("the login may not read %d of the source's versions that the records may need; there, run galgo acl add USER read --subject '*', or give --without schemas", all.Hidden)
+	if all.IsPartial {
+		const reason = "the login may not read every subject, and a record may need any; at the source, run galgo acl add USER read --subject '*', or give --without schemas"
 		done.omissions = append(done.omissions, adminapi.MirrorOmission{Kind: "schema", Name: "*", Reason: reason, Harmful: true})
 	}
 	for _, note := range plan.Conflicts {
@@ -149,7 +149,7 @@ func (f *Copier) copyAll(ctx context.Context, m *mirrors.Mirror, from registry, 
 
 func (f *finished) omit(note schemacopy.Note, suffix string) {
 	if note.Undecodable {
-		suffix = "; delete what is in its way here permanently, or give --without schemas if the copied records need none"
+		suffix = "; delete what is in its way here with galgo schema delete, and again with --permanent, or give --without schemas if the copied records need none"
 	}
 	f.omissions = append(f.omissions, adminapi.MirrorOmission{
 		Kind: "schema", Name: cmp.Or(note.Subject, ":.:"), Reason: note.Text + suffix, Misread: note.Undecodable, Harmful: note.Undecodable,

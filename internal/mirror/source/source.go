@@ -49,8 +49,6 @@ type Cluster interface {
 	ACLs(ctx context.Context) ([]ACL, error)
 	// Denials is ACLs for those that deny.
 	Denials(ctx context.Context) ([]ACL, error)
-	// MissingUsers returns those of some names that no user of a galgo source has. To 0.5.0 a user without keys for SCRAM is missing.
-	MissingUsers(ctx context.Context, names []string) ([]string, error)
 	// Schemas reads the registry of a galgo source, or returns ErrNoSchemaExport.
 	Schemas(ctx context.Context, r adminapi.SchemaExportRequest) (adminapi.SchemaExport, error)
 	// Fetch reads with read_committed, and returns a result for each position. Earlier positions get the bytes first.

@@ -62,7 +62,7 @@ var (
 	MirrorStopped   = degraded("mirror_stopped", "galgo mirror status NAME says why, and what to do")
 	MirrorBehind    = degraded("mirror_behind", "galgo mirror status NAME shows whether it is paused, stopped or at its rate; an open transaction at the source holds it back too")
 	MirrorLacking   = degraded("mirror_lacking", "galgo mirror status NAME says what, and how to get it copied")
-	MirrorMisread   = degraded("mirror_schema_conflict", "galgo mirror status NAME names the schemas; make their subjects writable, or delete those here permanently that have their ids or versions, and register them again")
+	MirrorMisread   = degraded("mirror_schema_conflict", "galgo mirror status NAME names the schemas; make their subjects writable, or delete those here permanently that have their ids or versions")
 	TierFailing     = degraded("tier_failing", "it keeps trying; watch its free space, and test the store there with galgo store check")
 	SlowReplica     = degraded("replica_slow", "check its disk and its network, or replace it; stop no other node meanwhile")
 
