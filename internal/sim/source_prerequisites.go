@@ -51,7 +51,7 @@ func (c sourceClient) Denials(ctx context.Context) ([]source.ACL, error) {
 func (c sourceClient) Schemas(ctx context.Context, r adminapi.SchemaExportRequest) (adminapi.SchemaExport, error) {
 	return askSource(ctx, c, func() adminapi.SchemaExport {
 		last := uint32(c.has.schemas)
-		page := adminapi.SchemaExport{Revision: uint64(last), LastIDs: map[string]uint32{"": last}, Settings: map[string]adminapi.SubjectSettings{sourceSubject: {}}}
+		page := adminapi.SchemaExport{Revision: uint64(last), Settings: map[string]adminapi.SubjectSettings{sourceSubject: {}}}
 		for n := max(r.Version, 1); n <= last && !r.OnlyRevision; n++ {
 			if len(page.Versions) == 5 {
 				page.Next = &adminapi.SchemaExportRequest{Subject: sourceSubject, Version: n}

@@ -18,9 +18,7 @@ type SchemaExport struct {
 	IsPartial bool `json:"is_partial,omitempty"`
 	// Settings has the own ones of these subjects, and the effective ones of their contexts.
 	Settings map[string]SubjectSettings `json:"settings,omitempty"`
-	// LastIDs has the highest id of these contexts.
-	LastIDs map[string]uint32    `json:"last_ids,omitempty"`
-	Next    *SchemaExportRequest `json:"next,omitempty"`
+	Next     *SchemaExportRequest       `json:"next,omitempty"`
 	// Error says why the source cannot tell now.
 	Error string `json:"error,omitempty"`
 }

@@ -25,7 +25,7 @@ func ExportSchemas(ctx context.Context, c *broker.Conn, who *authn.Identity, r a
 	if r.OnlyRevision {
 		return page
 	}
-	page.Settings, page.LastIDs = map[string]adminapi.SubjectSettings{}, map[string]uint32{}
+	page.Settings = map[string]adminapi.SubjectSettings{}
 	page.IsPartial = !registry.MayReadSubject(policy.Wildcard)
 	addContext(&page, registry, "")
 	first, bytes := subjects.ParseName(r.Subject), 0
@@ -59,5 +59,5 @@ func addVersion(page *adminapi.SchemaExport, registry *schemas.Caller, e schemas
 
 func addContext(page *adminapi.SchemaExport, registry *schemas.Caller, name string) {
 	context := subjects.Name{Context: name}
-	page.Settings[context.String()], page.LastIDs[name] = settingsRowOf(registry.Table().Settings(context)), registry.Table().LastID(name)
+	page.Settings[context.String()] = settingsRowOf(registry.Table().Settings(context))
 }

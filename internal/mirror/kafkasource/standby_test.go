@@ -275,3 +275,27 @@ func TestAMirrorNeedsEachSchemaThatItsRecordsMayHave(t *testing.T) {
 		t.Error("a login that is denied a subject is accepted")
 	}
 }
+
+func TestClustersThatFollowEachOtherDoNotUseUpTheirSchemaIDs(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	s, ctx := newStandby(t, kafkatest.Start(t)), t.Context()
+	s.from.Topic("out", 1)
+	s.to.Topic("back", 1)
+	back := s.request
+	back.Brokers, back.Topics, back.Credentials = []string{s.to.Addr}, []string{"back"}, &client.MirrorCredentials{Username: "iggy", Password: "iggy"}
+	s.request.Topics = []string{"out"}
+	s.check(s.admin.CreateMirror(ctx, s.request))
+	s.check(s.there.Admin().CreateMirror(ctx, back))
+	lastID := func() uint32 {
+		s.awaitPoint()
+		found, err := s.admin.Schemas().OfRecord(ctx, client.RecordSchemaRequest{Topic: "out", ID: 1})
+		s.check(found, err)
+		return found.LastID
+	}
+	first := lastID()
+	lastID()
+	if later := lastID(); later != first {
+		t.Errorf("without any schema, the last id has grown from %d to %d", first, later)
+	}
+}
