@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -39,6 +40,9 @@ type ConsumerSpec struct {
 	// OnOutage is called with the error each time that a call fails for the whole retry budget. The
 	// consumer keeps retrying until the context is done.
 	OnOutage func(error)
+	// OnLost is called if messages were deleted before they were read. Without it, Next and Run return the error, and can be
+	// called again.
+	OnLost func(*LostError)
 	// Resumes says that the offset in Start was reached before, for example if it was saved in a
 	// database. If the partition ends before that offset for 10 s, calls return
 	// [ErrPartitionChanged]. Without Resumes the consumer waits for the partition to reach the
@@ -106,7 +110,13 @@ func (k *Consumer) Next(ctx context.Context) (*Batch, error) {
 	}
 	var backoff clock.Backoff
 	for {
-		if err := retryOutages(ctx, k.spec.OnOutage, k.poll); err != nil {
+		err := retryOutages(ctx, k.spec.OnOutage, k.poll)
+		lost, isLoss := errors.AsType[*LostError](err)
+		if isLoss {
+			k.skip(lost)
+		}
+		err = handleLoss(err, k.spec.OnLost)
+		if err != nil {
 			return nil, err
 		}
 		if k.batch.Len() > 0 {
@@ -117,6 +127,14 @@ func (k *Consumer) Next(ctx context.Context) (*Batch, error) {
 		if err := k.waiter.pause(ctx, k.awaited(), backoff.Next(pollDelayMin, k.spec.PollInterval)); err != nil {
 			return nil, err
 		}
+	}
+}
+
+// skip moves the consumer past lost messages. One that polls from its stored offset is moved by the server.
+func (k *Consumer) skip(lost *LostError) {
+	k.batch.count, k.batch.records = 0, nil
+	if k.strategy.Kind == galgo.PollFromOffset {
+		k.strategy.Value = lost.Offset + lost.Count
 	}
 }
 

@@ -61,6 +61,10 @@ func (p *cursor) pollChecked(ctx context.Context, from galgo.PollingStrategy, b 
 // classify reports whether a batch that was polled at from continues the messages that were read
 // before.
 func (p *cursor) classify(ctx context.Context, from galgo.PollingStrategy, b *Batch) (bookmark.Verdict, error) {
+	err := p.checkJump(ctx, from, b)
+	if err != nil {
+		return bookmark.Unsure, err
+	}
 	if b.Len() > 0 {
 		return p.bookmark.Got(p.peek(ctx), b.first(), b.last)
 	}
@@ -76,6 +80,9 @@ func (p *cursor) fetch(ctx context.Context, from galgo.PollingStrategy, b *Batch
 	r := p.request
 	r.Strategy = from
 	err = p.client.PollInto(ctx, r, b)
+	if from.Kind == galgo.PollNext && refused(err, galgo.CodeInvalidOffset) {
+		return false, p.explainRefusal(ctx)
+	}
 	p.stored = p.stored || r.AutoCommit && (err != nil || b.Len() > 0)
 	if err != nil || b.Len() == 0 && b.PartitionID != r.Partition {
 		return false, err

@@ -40,6 +40,9 @@ type GroupConsumerSpec struct {
 	// OnOutage is called with the error each time that a call fails for the whole retry budget. The
 	// consumer keeps retrying until the context is done.
 	OnOutage func(error)
+	// OnLost is called if messages were deleted before they were read. Without it, Next and Run return the error, and can be
+	// called again.
+	OnLost func(*LostError)
 }
 
 // GroupConsumer is a member of a consumer group. It reads its assigned partitions, one batch of one
@@ -100,6 +103,7 @@ func (k *GroupConsumer) Next(ctx context.Context) (*Batch, error) {
 			}
 			return err
 		})
+		err = handleLoss(err, k.spec.OnLost)
 		if err != nil {
 			return nil, err
 		}
@@ -167,6 +171,10 @@ func (k *GroupConsumer) poll(ctx context.Context, partition uint32) error {
 	v, err := p.poll(ctx, strategy, &k.batch)
 	if v.Lost() {
 		p.dirty, p.stored = false, false // continue after the stored offset
+	}
+	lost, isLoss := errors.AsType[*LostError](err)
+	if isLoss && p.dirty { // Otherwise the server moves the member past the loss.
+		p.mark(lost.Offset + lost.Count - 1)
 	}
 	if isGone(err) { // deleted between the poll and its check
 		k.syncedAt = time.Time{}

@@ -93,6 +93,8 @@ func EncodeHeaders(headers ...galgo.Header) ([]byte, error) {
 
 // Poll reads messages of a partition. If no messages are available, it returns an empty Batch at
 // once; [Consumer] and [GroupConsumer] wait for messages.
+//
+// If messages after the stored offset were deleted, a poll with [galgo.FromNext] fails once with [galgo.CodeInvalidOffset].
 func (c *Client) Poll(ctx context.Context, r PollRequest) (*Batch, error) {
 	b := new(Batch)
 	return b, c.PollInto(ctx, r, b)

@@ -112,27 +112,6 @@ func (m *Machine) Poll(req PollRequest, p *Plan) galgo.Code {
 	return code
 }
 
-// LostBy returns the offsets that were deleted at the position of a consumer's poll. One that has no position has lost none.
-func (m *Machine) LostBy(req *PollRequest) (from, to uint64) {
-	to = m.afterRemains()
-	if to == 0 || !req.SkipRemains || req.Count == 0 {
-		return 0, 0
-	}
-	switch req.Strategy.Kind {
-	case galgo.PollFromOffset:
-		from = req.Strategy.Value
-	case galgo.PollNext:
-		stored, found := m.consumers.get(req.Kind, req.Key)
-		if found {
-			from = stored + 1
-		}
-	}
-	if from == 0 || from >= to || from >= to-m.Transactions.abortedBefore(to) {
-		return 0, 0
-	}
-	return from, to
-}
-
 // afterRemains returns the first offset of a poll with PollRequest.SkipRemains.
 func (m *Machine) afterRemains() uint64 {
 	if m.history.losses.Thinned <= m.log.first() {

@@ -225,7 +225,7 @@ func (f *Fetcher) scanOnce(ctx context.Context, p *metadata.Partition, request b
 		if m.plan.Generation != p.PurgeGeneration {
 			return Span{}, galgo.CodeTransientNotAccepted
 		}
-		return m.span(), f.readFailed(p, m, err)
+		return m.Span(), f.readFailed(p, m, err)
 	}
 	if err != nil {
 		code = cmp.Or(f.readFailed(p, m, err), galgo.CodeTransientNotAccepted)
@@ -236,7 +236,7 @@ func (f *Fetcher) scanOnce(ctx context.Context, p *metadata.Partition, request b
 	if m.plan.Generation < p.PurgeGeneration { // These messages are purged, and new ones will reuse their offsets.
 		return Span{}, galgo.CodeTransientNotAccepted
 	}
-	span := m.span()
+	span := m.Span()
 	if m.Count > 0 {
 		f.scanned += int64(max(m.Bytes, scanCostMin))
 	}

@@ -112,7 +112,7 @@ func TestCountingBackOntoACorruptBatch(t *testing.T) {
 func TestACheckedPartitionIsNotReadAgain(t *testing.T) {
 	for _, behind := range []bool{false, true} {
 		c := keyChecker{fetcher: new(New(Config{}).NewFetcher(nil)), topic: new(metadata.Topic)}
-		c.fetcher.service.keys.set(placement{}, 5)
+		c.fetcher.service.keys.Set(placement{}, 5)
 		if c.resume(t.Context(), new(metadata.Partition), &partition.Snapshot{EndOffset: 5, Behind: behind}); (c.Suspects != nil) != behind {
 			t.Errorf("the statistics are behind: %t; the suspects are %d", behind, c.Suspects)
 		}

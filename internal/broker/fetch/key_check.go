@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/broker/memo"
 	"galgo/internal/message/batch"
 	"galgo/internal/message/record"
 	"galgo/internal/metadata"
@@ -69,7 +70,7 @@ func (s *KeySearch) NextEnds(ctx context.Context, f *Fetcher, view *metadata.Vie
 }
 
 // keyChecks has for each placement the offset below which all keys agree with it, so that a message is read once.
-type keyChecks = memo[placement, uint64]
+type keyChecks = memo.Map[placement, uint64]
 
 type placement struct {
 	group, generation uint64
@@ -121,8 +122,8 @@ func (f *Fetcher) FindMisplaced(ctx context.Context, t *metadata.Topic, hash gal
 	p, checks := jobs.Partition, &f.service.keys
 	at := placement{p.Group, p.PurgeGeneration, t.Partitions, hash, jobs.Epoch}
 	c := keyChecker{KeyCheck{Partitions: t.Partitions, KeyHash: hash}, f, t, KeySearch{}, keyCheckBytes}
-	offset, ended = c.read(ctx, p, max(jobs.From, checks.get(at)), func([]byte, bool) {})
-	checks.set(at, offset)
+	offset, ended = c.read(ctx, p, max(jobs.From, checks.Get(at)), func([]byte, bool) {})
+	checks.Set(at, offset)
 	return offset, c.Mixed, ended
 }
 
@@ -130,7 +131,7 @@ func (f *Fetcher) FindMisplaced(ctx context.Context, t *metadata.Topic, hash gal
 // at a later offset that is not the end. A fixed end counts too, or a search would end with the partition that uses up its bytes.
 func (c *keyChecker) resume(ctx context.Context, p *metadata.Partition, stats *partition.Snapshot) bool {
 	at, checks := placement{p.Group, p.PurgeGeneration, c.topic.Partitions, c.KeyHash, 0}, &c.fetcher.service.keys
-	from, hasValue := checks.get(at), map[string]bool{}
+	from, hasValue := checks.Get(at), map[string]bool{}
 	if isCurrent := !stats.Remote && !stats.Behind && !stats.Unknown && !stats.CatchingUp && stats.Generation == p.PurgeGeneration; isCurrent && from > 0 && from >= stats.HighWatermark() {
 		return false
 	}
@@ -139,7 +140,7 @@ func (c *keyChecker) resume(ctx context.Context, p *metadata.Partition, stats *p
 			hasValue[string(key)] = isValue
 		}
 	})
-	checks.set(at, below)
+	checks.Set(at, below)
 	if !ended {
 		c.Suspects, c.Pending = append(c.Suspects, p.ID), c.Pending || c.mayHaveOpenTransaction(ctx, p, stats)
 		return below > from

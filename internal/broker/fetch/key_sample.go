@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/broker/memo"
 	"galgo/internal/message/batch"
 	"galgo/internal/message/record"
 	"galgo/internal/metadata"
@@ -73,7 +74,7 @@ func grownAt(view *metadata.View, t *metadata.Topic) uint64 {
 }
 
 // keySamples has the last sample of each topic, by the group of its first partition.
-type keySamples = memo[uint64, cachedSample]
+type keySamples = memo.Map[uint64, cachedSample]
 
 type cachedSample struct {
 	KeySample
@@ -90,7 +91,7 @@ func (f *Fetcher) KeyHash(ctx context.Context, view *metadata.View, t *metadata.
 	if _, settled := t.Options.SettledHashes(); settled || t.Partitions < 2 || own == galgo.KeyHashCustom || view.IsRestoring(t) {
 		return own
 	}
-	last, now := samples.get(first.Group), clock.Now()
+	last, now := samples.Get(first.Group), clock.Now()
 	if last.partitions != t.Partitions {
 		last = cachedSample{}
 	}
@@ -114,6 +115,6 @@ func (f *Fetcher) KeyHash(ctx context.Context, view *metadata.View, t *metadata.
 	if messages >= sampleMessages || !next.Complete {
 		next.validUntil = now.Add(sampleAge)
 	}
-	samples.set(first.Group, next)
+	samples.Set(first.Group, next)
 	return next.Fitting.Choose(own)
 }

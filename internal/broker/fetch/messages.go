@@ -42,7 +42,8 @@ func newMessages(pool *limits.MemoryPool, charge int64) *Messages {
 // Generation returns the purge generation to which the offsets of the messages belong.
 func (m *Messages) Generation() uint64 { return m.plan.Generation }
 
-func (m *Messages) span() Span {
+// Span returns the offsets that the partition had when the messages were read.
+func (m *Messages) Span() Span {
 	return Span{m.plan.Generation, m.plan.First, m.plan.End, m.plan.Beyond}
 }
 

@@ -71,7 +71,7 @@ func (f *Fetcher) appendNext(ctx context.Context, p *metadata.Partition, r *Requ
 	}
 	request := backend.PollRequest{Strategy: galgo.FromOffset(next), Count: m.plan.Selected() - m.Count, Bytes: room, Uncommitted: r.Uncommitted, SkipRemains: r.SkipRemains}
 	span, code := f.scan(ctx, p, request, 0, func(part *Messages) {
-		if part.Bytes > room || !m.continuesIn(part.span(), next) {
+		if part.Bytes > room || !m.continuesIn(part.Span(), next) {
 			return
 		}
 		for _, chunk := range part.Chunks {

@@ -55,6 +55,7 @@ type Service struct {
 	waiting *waitingPolls
 	claims  *claims
 	early   *earlyCommits
+	losses  *reportedLosses
 }
 
 func New(cfg Config) *Service {
@@ -62,7 +63,7 @@ func New(cfg Config) *Service {
 	offsets := &offsetStore{
 		backend: cfg.Backend, queues: map[queueKey][]metadataWrite{}, running: runningCommits{clock: cfg.Clock, byOffset: map[polledOffset][]*autoCommit{}},
 	}
-	return &Service{cfg, offsets, newWaitingPolls(cfg.Polls, cfg.Limits), newClaims(cfg.Backend), new(earlyCommits)}
+	return &Service{cfg, offsets, newWaitingPolls(cfg.Polls, cfg.Limits), newClaims(cfg.Backend), new(earlyCommits), new(reportedLosses)}
 }
 
 // Consumer serves the polls and offsets of one connection. Unless a method says otherwise, only the goroutine that
@@ -73,6 +74,7 @@ type Consumer struct {
 	waiting *waitingPolls
 	claims  *claims
 	early   *earlyCommits
+	losses  *reportedLosses
 	waiter  *await.Waiter
 	fetcher *fetch.Fetcher
 	address string // for the audit log
@@ -81,7 +83,7 @@ type Consumer struct {
 
 // NewConsumer returns the consumer for a connection from the given address.
 func (s *Service) NewConsumer(w *await.Waiter, f *fetch.Fetcher, address string) Consumer {
-	return Consumer{cfg: &s.cfg, offsets: s.offsets, waiting: s.waiting, claims: s.claims, early: s.early, waiter: w, fetcher: f, address: address}
+	return Consumer{cfg: &s.cfg, offsets: s.offsets, waiting: s.waiting, claims: s.claims, early: s.early, losses: s.losses, waiter: w, fetcher: f, address: address}
 }
 
 // newInternalConsumer returns a consumer for work of the node itself.

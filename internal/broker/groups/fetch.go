@@ -287,7 +287,7 @@ func (f *fetching) readTarget(ctx context.Context, i int, count uint32, bytes in
 	}
 	var m *fetch.Messages
 	var code galgo.Code
-	loads := f.c.fetcher.TryCold(func() { m, code = f.c.read(ctx, &f.who, f.view, from.pollSource, &r) })
+	loads := f.c.fetcher.TryCold(func() { m, code = f.c.read(ctx, &f.who, f.view, f.Consumer, from.pollSource, &r) })
 	switch from.cold = len(loads) > 0 && m == nil; {
 	case from.cold:
 		stats, _ := f.c.cfg.Backend.Stats(from.partition.Group)

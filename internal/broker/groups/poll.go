@@ -40,6 +40,7 @@ type pollSource struct {
 // Poll reads messages. The caller must release the result unless it is nil, even if it holds no message.
 //
 // A member that does not own the partition gets CodeConsumerGroupPartitionNotOwned and must refresh its assignment.
+// CodeInvalidOffset reports that messages after the stored offset were deleted; the next poll gets those that remain.
 // CodeTooManyConsumerOffsets comes with messages: the partition has no capacity for the offset that was to be
 // committed, and the protocol decides whether to deliver them.
 func (c *Consumer) Poll(ctx context.Context, who Caller, p *Poll) (*fetch.Messages, galgo.Code) {
@@ -61,7 +62,7 @@ func (c *Consumer) Poll(ctx context.Context, who Caller, p *Poll) (*fetch.Messag
 		return nil, galgo.CodeTransientNotAccepted
 	}
 	request := fetch.Request{PollRequest: backend.PollRequest{Kind: p.Consumer.Kind, Strategy: p.Strategy, Count: p.Count, Bytes: bytes}, Copied: p.Copied, Commits: p.Commit}
-	m, code := c.read(ctx, &who, view, from, &request)
+	m, code := c.read(ctx, &who, view, p.Consumer, from, &request)
 	if m == nil || m.Count == 0 {
 		return m, code
 	}
@@ -88,7 +89,7 @@ func (c *Consumer) Poll(ctx context.Context, who Caller, p *Poll) (*fetch.Messag
 }
 
 // read completes a request with the partition and the consumer, and returns the same results as fetch.Fetcher.Poll.
-func (c *Consumer) read(ctx context.Context, who *Caller, view *metadata.View, from pollSource, r *fetch.Request) (m *fetch.Messages, code galgo.Code) {
+func (c *Consumer) read(ctx context.Context, who *Caller, view *metadata.View, consumer galgo.Consumer, from pollSource, r *fetch.Request) (m *fetch.Messages, code galgo.Code) {
 	r.Group, r.Key, r.Resolver = from.partition.Group, from.key, c.offsets
 	if from.group != nil {
 		r.Member = who.Member
@@ -99,6 +100,14 @@ func (c *Consumer) read(ctx context.Context, who *Caller, view *metadata.View, f
 	}
 	if code == galgo.CodeTransientNotAccepted && c.isStarting(from.partition) {
 		return c.fetcher.Empty(from.partition), galgo.CodeOK
+	}
+	if code != galgo.CodeOK || m.Count == 0 || r.Strategy.Kind != galgo.PollNext {
+		return m, code
+	}
+	code = c.reportLoss(ctx, view, consumer, from, m.Span().First)
+	if code != galgo.CodeOK {
+		m.Release()
+		return nil, code
 	}
 	return m, code
 }

@@ -23,7 +23,6 @@ type dataGroup struct {
 	directWriter directWriter
 	run          directRun
 	queue        []queuedRequest
-	notedLossTo  uint64 // see Shard.noteLoss
 	active       bool
 	sleeps       bool // ticks skip it; see tickSchedule
 	scheduled    int  // its last known index there

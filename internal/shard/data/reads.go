@@ -135,21 +135,7 @@ func (d *Shard) Poll(id vsr.GroupID, req partition.PollRequest, plan *partition.
 	if g.rereading.underWay > 0 {
 		return galgo.CodeTransientNotAccepted
 	}
-	if req.Kind != 0 {
-		d.noteLoss(g, &req)
-	}
 	return g.machine.Poll(req, plan)
-}
-
-// noteLoss tells the operator, because Iggy's protocols can tell the reader only by the offset of the next message. It does so
-// once for each deletion, so that no client can flood the log.
-func (d *Shard) noteLoss(g *dataGroup, req *partition.PollRequest) {
-	from, to := g.machine.LostBy(req)
-	if from < to && to != g.notedLossTo {
-		g.notedLossTo = to
-		d.cfg.Note("a consumer has lost messages, which were deleted before it read them; to keep such messages, give the topic keep.unread=true",
-			"group", g.spec.ID, "kind", req.Kind, "consumer", req.Key, "from", from, "count", to-from)
-	}
 }
 
 // Offset returns a consumer's committed offset and the partition's current offset.
