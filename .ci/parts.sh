@@ -16,7 +16,7 @@ read -rd '' -a all_parts <<-END || true
 	format build lint tests/packages tests/processes tests/simulator tests/chart bench openapi console
 	$(seq -f race/%g $race_shares)
 	upgrade/previous upgrade/older
-	$(echo kafka/{java,others,compare} iggy/{python-new,python-old,rust-edge,rust-new,rust-old,others})
+	$(echo kafka/{java,others,compare,programs} iggy/{python-new,python-old,rust-edge,rust-new,rust-old,others})
 	$(seq -f mutations/%g $mutation_shares)
 	$compilations count packages fixtures chaos/grow chaos/aged $ports
 END
@@ -32,7 +32,7 @@ declare -A needs=(
 	[console]='node26 chromium curl'
 	[race]='gcc rclone weed promtool'
 	[upgrade]='helm ip network'
-	[kafka]='python3.15 java25 mvn'
+	[kafka]='python3.15 python3.13 java25 mvn node26 promtool'
 	[iggy]='python3.13 java25 mvn node26 gcc cargo'
 	[count]=valgrind
 	[packages]='runc mmdebstrap skopeo umoci qemu-aarch64-static packages'
@@ -105,6 +105,7 @@ part_kafka() {
 	java) make clients CLIENTS=kafka-clients ;;
 	others) make clients CLIENTS=all-kafka,-kafka-clients ;;
 	compare) make kafka-compare ;;
+	programs) make kafka-programs PROGRAMS=roles,ordered-1,ordered ;;
 	esac
 }
 

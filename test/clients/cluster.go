@@ -45,12 +45,8 @@ func (n *node) address(transport string) string { return "127.0.0.1:" + n.ports[
 func startCluster(ctx context.Context, program, dir string, size int, transport string, a *authority, settings ...string) (*cluster, error) {
 	c := &cluster{program: program}
 	env := append(envWithoutSettings(), settings...)
-	env = append(env, "GALGO_DISPLAY_CONFIG=false", "GALGO_SYSTEM_LOGGING_FILE_ENABLED=false", fmt.Sprint("GALGO_HTTP_ENABLED=", transport == "http"),
-		fmt.Sprint("GALGO_CLUSTER_ENABLED=", size > 1), fmt.Sprint("GALGO_TCP_TLS_ENABLED=", transport == "tls"),
-		fmt.Sprint("GALGO_WEBSOCKET_TLS_ENABLED=", transport == "wss"), fmt.Sprint("GALGO_KAFKA_TLS_ENABLED=", transport == "sasl-tls"))
-	for _, section := range []string{"TCP_TLS", "WEBSOCKET_TLS", "KAFKA_TLS", "QUIC_CERTIFICATE"} {
-		env = append(env, "GALGO_"+section+"_SELF_SIGNED=false", "GALGO_"+section+"_CERT_FILE="+a.certificate, "GALGO_"+section+"_KEY_FILE="+a.key)
-	}
+	env = append(env, "GALGO_DISPLAY_CONFIG=false", "GALGO_SYSTEM_LOGGING_FILE_ENABLED=false", fmt.Sprint("GALGO_CLUSTER_ENABLED=", size > 1))
+	env = append(env, listenerSettings(transport, a)...)
 	for i := range size {
 		names := []string{"TCP", "QUIC", "WEBSOCKET", "HTTP", "KAFKA", "TCP_REPLICA"}
 		free, err := freeport.Take(len(names) + 1)
@@ -81,6 +77,23 @@ func startCluster(ctx context.Context, program, dir string, size int, transport 
 	return c, nil
 }
 
+// everyTLS stands in place of a transport, for a cluster in which every listener has TLS.
+const everyTLS = "every-tls"
+
+func listenerSettings(transport string, a *authority) []string {
+	if transport == everyTLS {
+		return []string{"GALGO_SERVER_TLS_CERT_FILE=" + a.certificate, "GALGO_SERVER_TLS_KEY_FILE=" + a.key}
+	}
+	env := []string{
+		fmt.Sprint("GALGO_HTTP_ENABLED=", transport == "http"), fmt.Sprint("GALGO_TCP_TLS_ENABLED=", transport == "tls"),
+		fmt.Sprint("GALGO_WEBSOCKET_TLS_ENABLED=", transport == "wss"), fmt.Sprint("GALGO_KAFKA_TLS_ENABLED=", transport == "sasl-tls"),
+	}
+	for _, section := range []string{"TCP_TLS", "WEBSOCKET_TLS", "KAFKA_TLS", "QUIC_CERTIFICATE"} {
+		env = append(env, "GALGO_"+section+"_SELF_SIGNED=false", "GALGO_"+section+"_CERT_FILE="+a.certificate, "GALGO_"+section+"_KEY_FILE="+a.key)
+	}
+	return env
+}
+
 // envWithoutSettings returns the environment without the variables that are meant for other servers.
 func envWithoutSettings() []string {
 	return slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "GALGO_") || strings.HasPrefix(v, "IGGY_") })
@@ -90,7 +103,7 @@ func envWithoutSettings() []string {
 func (c *cluster) dial(ctx context.Context, transport string, a *authority) (err error) {
 	addresses := c.addresses("tcp", c.nodes[0])
 	opts := []client.Option{client.WithPassword("iggy", "iggy"), client.WithAddresses(addresses[1:]...), client.WithRetryBudget(time.Minute)}
-	if transport == "tls" {
+	if transport == "tls" || transport == everyTLS {
 		opts = append(opts, client.WithTLS(&tls.Config{RootCAs: a.pool, ServerName: "localhost"}))
 	}
 	for _, n := range c.nodes {

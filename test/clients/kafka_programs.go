@@ -39,6 +39,7 @@ var programScenarios = []programScenario{
 	{"registry-1", 0, true, func(p *programRun) { runRegistry(p, 1) }},
 	{"registry", 0, true, func(p *programRun) { runRegistry(p, 3) }},
 	{"sign-in", 0, false, runSignIn},
+	{"roles", 0, false, runRoles},
 	{"mirror-kafka", 0, true, runMirrorOfKafka},
 	{"mirror-galgo", 0, true, runMirrorOfGalgo},
 	{"mirror-lost-idle", 0, true, runMirrorOfIdleLoss},
@@ -62,6 +63,7 @@ var (
 		"flink":   {language: "flink", version: "2.2.0", kafka: "flink", build: mavenBuild},
 		"compare": kafkaBroker,
 		"start":   kafkaBroker,
+		"roles":   rolePrograms,
 
 		"mirror-stops":  kafkaBroker,
 		"mirror-rights": kafkaBroker,
