@@ -48,7 +48,7 @@ func (n *Node) membership(client netip.Addr) (members backend.Membership) {
 		})
 	}
 	if bound.HTTP == "" {
-		members.Nodes[members.Self].HTTP = 0 // Clients would send their credentials to the program that has the port.
+		members.Nodes[members.Self].HTTP = 0 // This node does not listen there, so clients would take their credentials to another program.
 	}
 	return members
 }
