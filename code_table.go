@@ -216,7 +216,7 @@ var codeTable = []codeInfo{
 	{CodeBackgroundSendBufferOverflow, "BackgroundSendBufferOverflow", "producer: background buffer overflow"},
 	{CodeProducerSendFailed, "ProducerSendFailed", "producer: send failed, carries the unsent messages"},
 	{CodeProducerClosed, "ProducerClosed", "producer: already closed"},
-	{CodeInvalidOffset, "InvalidOffset", "the offset to store is past the last message; or, for a poll, messages after the stored offset were deleted unread, and the next poll gets the rest"},
+	{CodeInvalidOffset, "InvalidOffset", "offset to store is above the last committed one, or the partition is empty"},
 	{CodeInvalidReservedField, "InvalidReservedField", "reserved field not zero"},
 	{CodeSegmentSizeMismatchAtOpen, "SegmentSizeMismatchAtOpen", "a segment file is longer or shorter than what is known of it"},
 	{CodeOptionNotUpdatable, "OptionNotUpdatable", "the option is fixed at creation"},

@@ -3,6 +3,7 @@
 package test
 
 import (
+	"cmp"
 	"bytes"
 	"context"
 	"fmt"
@@ -48,8 +49,11 @@ func TestColdTierOnAFullFilesystem(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f := newSmallFollower(t)
+			f.age(os.Getenv("TEST_TIER_AGE"))
 			fill(f)
+			began := time.Now()
 			f.eventually(0, "cluster status", "")
+			t.Logf("the follower has caught up after %v", time.Since(began).Round(100*time.Millisecond))
 			f.fleet[1].kill()
 			f.send(5)
 			f.fleet[2].kill()
@@ -241,6 +245,14 @@ func newSmallFollower(t *testing.T) *smallFollower {
 	f.eventually(0, "topic create s.t --local-retention 7d", "")
 	f.eventually(0, "backup create", "")
 	return f
+}
+
+// age lets the nodes run for a time such as 11m. In their first ten minutes they take a checkpoint to erase their logs,
+// which would free a follower too.
+func (f *smallFollower) age(text string) {
+	d, err := time.ParseDuration(cmp.Or(text, "0s"))
+	f.check(err)
+	time.Sleep(d)
 }
 
 func (f *smallFollower) send(megabytes int) {
