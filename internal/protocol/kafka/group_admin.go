@@ -147,19 +147,3 @@ func (s *groupReader) assignment(partitions coordinator.Assignment) (a kmsg.Assi
 	}
 	return a
 }
-
-func deleteGroups(r *request, q *kmsg.DeleteGroupsRequest) kmsg.Response {
-	s, a := r.readGroups(), new(kmsg.DeleteGroupsResponse)
-	for _, name := range q.Groups {
-		err := r.runOnGroup(name, func(h *groupHost) *kerr.Error { return groupErrors[h.Delete(r.session.Actor, r.conn.Address)] })
-		if err == kerr.GroupIDNotFound {
-			err = deleteShareGroup(r, name)
-		}
-		if err == kerr.GroupIDNotFound && len(s.native()[name]) > 0 { // Native groups have only their name in common, and are deleted topic by topic.
-			err = kerr.GroupAuthorizationFailed
-		}
-		r.auditGroup(name, coordinator.Code(err))
-		a.Groups = append(a.Groups, kmsg.DeleteGroupsResponseGroup{Group: name, ErrorCode: coordinator.Code(err)})
-	}
-	return a
-}

@@ -211,6 +211,16 @@ func TestGroupShowsInGalgoAndMovesThere(t *testing.T) {
 	c.Do("GET"+crewPath, "").Want(404)
 }
 
+func TestKafkasToolsDeleteANativeGroup(t *testing.T) {
+	t.Parallel()
+	c := newCrew(t, kafkatest.Start(t))
+	_, err := c.own.CreateConsumerGroup(t.Context(), crewStreamID, crewTopicID, "crew")
+	c.ok(err)
+	c.code(c.delete("crew"), nil)
+	c.is(c.listed(), "[]")
+	c.code(c.delete("crew"), kerr.GroupIDNotFound)
+}
+
 func TestGroupGoesFromProtocolToProtocol(t *testing.T) {
 	t.Parallel()
 	c, ctx := newCrew(t, kafkatest.Start(t)), t.Context()
@@ -228,7 +238,7 @@ func TestGroupGoesFromProtocolToProtocol(t *testing.T) {
 	poll(0, 3)
 	poll(1, 2)
 	c.is([]any{c.described(), c.listed(), c.offsets()}, "[Stable consumer/galgo 1 [crew] [0:3 1:2]]")
-	c.code(c.delete("crew"), kerr.GroupAuthorizationFailed)
+	c.code(c.delete("crew"), kerr.NonEmptyGroup)
 	c.code(c.join("consumer", time.Minute).ErrorCode, kerr.InconsistentGroupProtocol)
 	c.code(c.commit(outsider, 0, 1, ""), kerr.UnknownMemberID)
 	c.is(c.offsets(), "[0:3 1:2]")
