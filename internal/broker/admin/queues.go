@@ -203,6 +203,10 @@ func (c queueCall) planSeek(r adminapi.QueueSeek) ([]adminapi.QueueMove, error) 
 		if r.To.Kind == galgo.PollFromOffset && r.To.Value > ends[i] {
 			return nil, galgo.Errorf(galgo.CodeInvalidOffset, "queue %q cannot move to offset %d, because partition %d ends at %d", c.Name, r.To.Value, m.Partition, ends[i])
 		}
+		err := c.Conn().CheckReplay(c.Context(), sources[i], m.From, m.To)
+		if err != nil {
+			return nil, err
+		}
 		// Even a seek into the past skips delayed messages, because their offsets say when they were sent.
 		if m.From < m.To && !r.Force && !r.DryRun {
 			return nil, galgo.Errorf(metadata.GroupInUse, "queue %q has not moved, because it would skip unfinished messages, which may be delayed ones, from offset %d of partition %d on; seek to that offset, or force the seek", c.Name, m.From, m.Partition)

@@ -3,6 +3,7 @@ package fetch
 import (
 	"context"
 	"math"
+	"slices"
 
 	"galgo"
 	"galgo/internal/backend"
@@ -125,6 +126,15 @@ func (f *Fetcher) FindMisplaced(ctx context.Context, t *metadata.Topic, hash gal
 	offset, ended = c.read(ctx, p, max(jobs.From, checks.Get(at)), func([]byte, bool) {})
 	checks.Set(at, offset)
 	return offset, c.Mixed, ended
+}
+
+// FirstMisplaced returns the first message from one offset to before another whose key has another partition under a hash. It
+// reads at most keyCheckBytes, and checks no permission.
+func (f *Fetcher) FirstMisplaced(ctx context.Context, t *metadata.Topic, hash galgo.KeyHash, p *metadata.Partition, from, to uint64) (offset uint64, found bool) {
+	search := KeySearch{Ends: slices.Repeat([]uint64{to}, int(p.ID)+1)}
+	c := keyChecker{KeyCheck{Partitions: t.Partitions, KeyHash: hash}, f, t, search, keyCheckBytes}
+	offset, _ = c.read(ctx, p, from, func([]byte, bool) {})
+	return offset, c.Mixed && offset < to
 }
 
 // resume checks a compacted partition from where the last check has stopped, and reports whether it has stopped

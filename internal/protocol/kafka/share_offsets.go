@@ -145,6 +145,10 @@ func (g *shareGroup) seekQueue(r *request, item kmsg.AlterShareGroupOffsetsReque
 		}
 		if !d.failed() {
 			changes = startsOf(r, t, q)
+			d = g.checkReplay(r, changes, item.Partitions)
+		}
+		if d.failed() {
+			changes = nil
 		}
 	}
 	for _, p := range item.Partitions {
@@ -194,6 +198,21 @@ func (g *shareGroup) checkReset(r *request, t *metadata.Topic, q *queues.Queue, 
 	if err != nil {
 		r.refuseGroup(q.Name)
 		return newAPIError(kerr.GroupAuthorizationFailed, "the reset would skip or repeat jobs, and %s", detailOf(err))
+	}
+	return apiError{}
+}
+
+func (g *shareGroup) checkReplay(r *request, all []dispatch.Change, starts []kmsg.AlterShareGroupOffsetsRequestTopicPartition) apiError {
+	for _, start := range starts {
+		if uint(start.Partition) >= uint(len(all)) {
+			continue
+		}
+		s := all[start.Partition].Source
+		status := g.seen[s.Partition.Group]
+		err := r.conn.CheckReplay(r.ctx, s, status.StartOffset(), seekTarget(r, s.Partition, uint64(start.StartOffset)))
+		if err != nil {
+			return newAPIError(kerr.PolicyViolation, "%s", detailOf(err))
+		}
 	}
 	return apiError{}
 }

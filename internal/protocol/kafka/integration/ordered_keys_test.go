@@ -302,6 +302,26 @@ func TestKeysDoNotMoveUnderUnfinishedJobs(t *testing.T) {
 	k.succeeds(growthOf("t", 4))
 }
 
+func TestNoSeekRunsJobsAgainWhoseKeysHaveMoved(t *testing.T) {
+	t.Parallel()
+	k, ctx := newKeyedTopic(t).ordered(), t.Context()
+	replay := func() error {
+		_, err := k.queue().Seek(ctx, client.QueueSeek{To: client.Beginning(), Force: true})
+		return err
+	}
+	k.is(k.sendKeys(galgo.KeyHashKafka), "0")
+	k.finish(keyedKeys)
+	k.ok(replay())
+	k.finish(keyedKeys)
+	k.succeeds(growthOf("t", 4))
+
+	k.refuses(replay(), galgo.CodeInvalidOffset)
+	k.answers(shareSeekOf("work", "t", 0), "POLICY_VIOLATION")
+	k.succeeds(growthOf("t", 5)) // No job has come back.
+	_, err := k.queue().Seek(ctx, client.QueueSeek{To: client.End()})
+	k.ok(err)
+}
+
 func TestDeletedQueueEndsTheCheckOfKeys(t *testing.T) {
 	t.Parallel()
 	k := newKeyedTopic(t).ordered()
