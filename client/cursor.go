@@ -27,6 +27,8 @@ type cursor struct {
 
 	stored    bool // an offset may have been stored since a poll last confirmed the partition
 	unchecked bool // that commit has deferred its check to the next poll
+
+	lostBelow uint64 // where the last reported loss has ended, until a poll has messages again
 }
 
 // poll fills a batch. It leaves it empty unless the messages continue those that were read before.
@@ -66,6 +68,7 @@ func (p *cursor) classify(ctx context.Context, from galgo.PollingStrategy, b *Ba
 		return bookmark.Unsure, err
 	}
 	if b.Len() > 0 {
+		p.lostBelow = 0
 		return p.bookmark.Got(p.peek(ctx), b.first(), b.last)
 	}
 	if p.stored && p.bookmark.Covers(0) {

@@ -15,6 +15,9 @@ import (
 // checkJump returns a *LostError if a poll from an offset has begun later because messages were deleted. Compaction and
 // aborted transactions leave such jumps too, and only the server can tell them apart. Offset 0 means the start.
 func (p *cursor) checkJump(ctx context.Context, from galgo.PollingStrategy, b *Batch) error {
+	if from.Kind == galgo.PollNext { // The server lets the poll after its report pass, even if more is gone by then.
+		from = galgo.FromOffset(p.lostBelow)
+	}
 	if from.Kind != galgo.PollFromOffset || from.Value == 0 || b.Len() == 0 || b.first().Offset <= from.Value {
 		return nil
 	}
@@ -67,6 +70,7 @@ func (p *cursor) locate(ctx context.Context, who galgo.Consumer) (wire.Location,
 }
 
 func (p *cursor) lost(offset, count uint64) *LostError {
+	p.lostBelow = offset + count
 	name := topicname.Unescaped(p.request.Stream.String(), p.request.Topic.String())
 	return &LostError{TopicPartition: TopicPartition{name, p.request.Partition}, Offset: offset, Count: count}
 }

@@ -132,6 +132,9 @@ func (c *Client) PollInto(ctx context.Context, r PollRequest, b *Batch) error {
 	}
 	if e, ok := err.(*Error); ok {
 		e.Call = describe("poll", r.Stream, "/", r.Topic, "/", r.Partition)
+		if r.Strategy.Kind == galgo.PollNext && refused(err, galgo.CodeInvalidOffset) {
+			e.Err = galgo.Errorf(galgo.CodeInvalidOffset, "messages after the stored offset of %v were deleted before they were read; the next poll gets those that remain", r.Consumer.ID)
+		}
 	}
 	return err
 }

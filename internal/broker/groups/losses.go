@@ -6,43 +6,73 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/audit"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/memo"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
-// reportedLosses has, for each consumer, one more than the first offset of the loss that this node has last reported to it.
-// To forget that costs only a second report.
-type reportedLosses = memo.Map[polledOffset, uint64]
+// reportedLosses has the loss that this node has last reported to each reader. To forget one costs only a second report.
+type reportedLosses = memo.Map[lossReader, reportedLoss]
 
-// reportLoss returns CodeInvalidOffset if a poll from the stored offset has passed over deleted messages. first is where the
-// partition began for that poll.
+// lossReader includes the user, or one who may only look at a consumer's messages would use up its report.
+type lossReader struct {
+	polledOffset
+	user schema.Actor
+}
+
+type reportedLoss struct {
+	generation, from uint64
+	reported         bool
+	to               uint64 // where the poll after the report has gone on; 0 until then
+}
+
+// covers reports whether a poll needs no other report. The one after a report never does, however much more is gone by then,
+// or a partition that deletes without a pause would never let it pass.
+func (r reportedLoss) covers(generation, from, to uint64) bool {
+	return r.reported && r.generation == generation && r.from == from && (r.to == 0 || r.to == to)
+}
+
+// reportLoss returns CodeInvalidOffset if a poll from the stored offset has passed over deleted messages.
 //
 // Such a consumer does not know where it is, and a response has no field for a loss, so only an error can tell it. The error
 // comes once, because Iggy's clients have no setting like Kafka's auto.offset.reset, and would stay stuck.
-func (c *Consumer) reportLoss(ctx context.Context, view *metadata.View, consumer galgo.Consumer, from pollSource, first uint64) galgo.Code {
-	if first == 0 {
+func (c *Consumer) reportLoss(ctx context.Context, view *metadata.View, user schema.Actor, consumer galgo.Consumer, source pollSource, polled fetch.Span) galgo.Code {
+	count, code := c.countLost(ctx, view, consumer.Kind, source, polled.First)
+	if count == 0 {
+		return code
+	}
+	p := source.partition
+	reader := lossReader{polledOffset{p.Group, consumer.Kind, source.key}, user}
+	loss := reportedLoss{generation: polled.Generation, from: polled.First - count, reported: true}
+	if c.losses.Get(reader).covers(loss.generation, loss.from, polled.First) {
+		loss.to = polled.First
+		c.losses.Set(reader, loss)
 		return galgo.CodeOK
 	}
-	p := from.partition
-	stored := c.awaitOffset(ctx, func(done func(partition.OffsetReply)) { c.offsets.read(p.Group, consumer.Kind, from.key, done) })
-	if stored.Code != galgo.CodeOK {
-		return galgo.CodeTransientNotAccepted
-	}
-	stats, _ := c.cfg.Backend.Stats(p.Group)
-	intact, count := stats.IntactFrom(first), uint64(0)
-	switch {
-	case stored.Found && stored.Stored+1 < intact:
-		count = first - (stored.Stored + 1)
-	case !stored.Found && from.group != nil:
-		count = c.missedBefore(view, from.group, p, first, intact)
-	}
-	key, offset := polledOffset{p.Group, consumer.Kind, from.key}, first-count
-	if count == 0 || c.losses.Get(key) == offset+1 {
-		return galgo.CodeOK
-	}
-	c.losses.Set(key, offset+1)
+	c.losses.Set(reader, loss)
 	c.cfg.Warn("a consumer has lost messages, which were deleted before it read them; to keep such messages, give the topic keep.unread=true",
-		append(audit.Offset(view, consumer, galgo.NumericID(p.Stream), galgo.NumericID(p.Topic), p.ID), slog.Uint64("from", offset), slog.Uint64("count", count))...)
+		append(audit.Offset(view, consumer, galgo.NumericID(p.Stream), galgo.NumericID(p.Topic), p.ID), slog.Uint64("from", loss.from), slog.Uint64("count", count))...)
 	return galgo.CodeInvalidOffset
+}
+
+// countLost returns how many offsets before the first one a consumer has not read.
+func (c *Consumer) countLost(ctx context.Context, view *metadata.View, kind galgo.ConsumerKind, source pollSource, first uint64) (uint64, galgo.Code) {
+	if first == 0 {
+		return 0, galgo.CodeOK
+	}
+	p := source.partition
+	stored := c.awaitOffset(ctx, func(done func(partition.OffsetReply)) { c.offsets.read(p.Group, kind, source.key, done) })
+	stats, _ := c.cfg.Backend.Stats(p.Group)
+	intact := stats.IntactFrom(first)
+	switch {
+	case stored.Code != galgo.CodeOK:
+		return 0, galgo.CodeTransientNotAccepted
+	case stored.Found && stored.Stored+1 < intact:
+		return first - (stored.Stored + 1), galgo.CodeOK
+	case !stored.Found && source.group != nil:
+		return c.missedBefore(view, source.group, p, first, intact), galgo.CodeOK
+	}
+	return 0, galgo.CodeOK
 }

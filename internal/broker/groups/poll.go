@@ -104,7 +104,7 @@ func (c *Consumer) read(ctx context.Context, who *Caller, view *metadata.View, c
 	if code != galgo.CodeOK || m.Count == 0 || r.Strategy.Kind != galgo.PollNext {
 		return m, code
 	}
-	code = c.reportLoss(ctx, view, consumer, from, m.Span().First)
+	code = c.reportLoss(ctx, view, who.Actor, consumer, from, m.Span())
 	if code != galgo.CodeOK {
 		m.Release()
 		return nil, code

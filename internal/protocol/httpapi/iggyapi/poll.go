@@ -44,6 +44,10 @@ func respondPolled(p *params, f groups.Fetch, read func(groups.Fetch) (httpapi.P
 		return p.err
 	}
 	section, err := read(f)
+	if section.Code == galgo.CodeInvalidOffset {
+		return httpapi.Coded(section.Code, "partition %d: messages after the stored offset of %v were deleted before they were read", f.Targets[0].Partition, f.Consumer.ID).
+			Advise("poll again for those that remain; to keep such messages, give the topic keep.unread=true")
+	}
 	if err != nil {
 		return namePartition(err, f.Targets[0].Partition)
 	}

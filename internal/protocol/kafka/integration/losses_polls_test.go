@@ -64,13 +64,36 @@ func TestAPollFromTheStoredOffsetIsToldOfALossOnce(t *testing.T) {
 		l.want("the group "+name, l.pollNext(l.native, group, true, 3), want)
 	}
 	const overHTTP = "GET /streams/kafka/topics/t/messages?consumer_id=http&partition_id=0&kind=next"
-	l.n.Do(overHTTP, "").Want(400, "deleted unread")
+	l.n.Do(overHTTP, "").Want(400, "deleted before they were read", "poll again")
 	l.n.Do(overHTTP, "").Want(200, `"offset":100`)
 
 	l.send(0, 9)
 	l.expire(110)
 	l.send(0, 1)
 	l.want("a second loss", l.pollNext(l.native, single("committing"), true, 3), "[lost 110]")
+	l.want("a second loss at the same position", l.pollNext(l.native, single("peeking"), false, 1), "[lost]")
+	l.send(0, 9)
+	l.expire(120)
+	l.send(0, 1)
+	l.want("the poll after a report", l.pollNext(l.native, single("peeking"), false, 1), "[120]")
+}
+
+func TestOnlyItsOwnReaderUsesUpTheReportOfALoss(t *testing.T) {
+	t.Parallel()
+	l := newLosses(t, kafkatest.Start(t, retainsOften), 1)
+	l.must(l.native.CreateUser(t.Context(), client.UserSpec{Name: "viewer", Password: "password", Permissions: &galgo.Permissions{Global: galgo.GlobalPermissions{PollMessages: true}}}))
+	viewer, err := client.Dial(t.Context(), l.n.Node.Node.Addr().String(), client.WithPassword("viewer", "password"))
+	l.must(viewer, err)
+	defer viewer.Close()
+	for _, when := range []string{"at first", "after a purge"} {
+		l.send(0, 50)
+		l.store(single("billing"), 4)
+		l.expire(50)
+		l.send(0, 1)
+		l.want("the viewer, "+when, l.pollNext(viewer, single("billing"), false, 2), "[lost 50]")
+		l.want("the program, "+when, l.pollNext(l.native, single("billing"), true, 2), "[lost 50]")
+		l.must(nil, l.native.PurgeTopic(t.Context(), lossStream, lossTopic))
+	}
 }
 
 func TestEveryNodeTellsAPollOfALoss(t *testing.T) {
@@ -108,6 +131,10 @@ func TestTheConsumersOfGoReportALoss(t *testing.T) {
 					var met []string
 					note := func(lost *client.LostError) {
 						met = append(met, fmt.Sprintf("%s lost %d from %d", lost.Topic, lost.Count, lost.Offset))
+						if lost.Offset == 10 { // More goes before the next poll.
+							l.expire(101)
+							l.send(0, 1)
+						}
 					}
 					onLost := note
 					if !handles {
@@ -123,10 +150,12 @@ func TestTheConsumersOfGoReportALoss(t *testing.T) {
 					}
 					next := func() {
 						b, err := k.Next(t.Context())
-						lost, isLoss := errors.AsType[*client.LostError](err)
-						if isLoss && !handles {
+						for ; !handles && err != nil; b, err = k.Next(t.Context()) {
+							lost, isLoss := errors.AsType[*client.LostError](err)
+							if !isLoss {
+								break
+							}
 							note(lost)
-							b, err = k.Next(t.Context())
 						}
 						l.must(b, err)
 						met = append(met, fmt.Sprint(b.LastOffset()))
@@ -138,7 +167,7 @@ func TestTheConsumersOfGoReportALoss(t *testing.T) {
 					next()
 					l.send(0, 1)
 					next()
-					l.want("the batches and losses", met, "[9 t lost 90 from 10 100 101]")
+					l.want("the batches and losses", met, "[9 t lost 90 from 10 t lost 1 from 100 101 102]")
 				})
 			}
 		}
