@@ -36,6 +36,7 @@ func (w *world) failOver() {
 		return
 	}
 	w.plan.work.big = 0
+	w.net.dropsLate = true // An old suspect of a primary would start an election, as a second fault.
 	w.plan.nodes.stall, w.plan.nodes.jobMax = 0, min(w.plan.nodes.jobMax, millisecond)
 	f := &failover{w: w, timeout: w.plan.electionTimeout(), excused: map[replicaID]bool{}}
 	f.run(micros(w.plan.balancerPeriods().Settled)+f.timeout, nil)

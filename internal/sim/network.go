@@ -43,6 +43,8 @@ type network struct {
 
 	// lastPrepare has the time at which the last prepare of each link arrives. It is nil until keepPreparesInOrder.
 	lastPrepare map[[2]membership.NodeID]int64
+	// dropsLate loses the frames that faultDelay still holds back.
+	dropsLate bool
 
 	calls       *rand.Rand // For the requests of routers.
 	tamperRand  *rand.Rand
@@ -96,7 +98,8 @@ func (t *network) send(from *node, m *membership.Frame, frame []byte) {
 	}
 	for range copies {
 		delay := between(t.rng, p.delayMin, p.delayMax) * from.slow
-		if !w.faultsEnded && oneIn(t.rng, p.late) {
+		isLate := !w.faultsEnded && oneIn(t.rng, p.late)
+		if isLate {
 			w.cover.FramesLate++
 			delay += between(t.rng, 0, p.lateMax)
 		}
@@ -106,7 +109,9 @@ func (t *network) send(from *node, m *membership.Frame, frame []byte) {
 		}
 		w.after(delay, func() {
 			w.within = w.nodes[to]
-			t.deliver(from.id, w.nodes[to], frame)
+			if !isLate || !t.dropsLate {
+				t.deliver(from.id, w.nodes[to], frame)
+			}
 		})
 	}
 }
