@@ -369,13 +369,13 @@ type PlannedMirrorTopic struct {
 
 // MirrorOmission is something that a mirror cannot copy.
 type MirrorOmission struct {
-	Kind   string `json:"kind"` // topic, config, group, offsets, queue, acl, schema or protection
+	Kind   string `json:"kind"` // topic, config, group, offsets, queue, acl, schema, protection, or kept for a denial that the source no longer has
 	Name   string `json:"name"`
 	Reason string `json:"reason"`
 	// Misread means that another schema here, or a read-only subject, keeps a schema out, so its records are decoded wrongly or not at all.
 	Misread bool `json:"misread,omitempty"`
-	// Harmful means that without it records may be misread, shown to a user who is denied them or unprotected, or that finished jobs run again.
-	Harmful bool `json:"harmful,omitempty"`
+	// Essential means that without it records may be misread, shown to a user who is denied them or unprotected, or that finished jobs run again.
+	Essential bool `json:"essential,omitempty"`
 }
 
 // Mirror is the status of a mirror.

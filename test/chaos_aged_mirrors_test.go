@@ -67,7 +67,7 @@ func (c *agedChaos) follow(name string, source *agedChaos, ledgers []*ledger) ag
 	source.command("user create mirror secret")
 	for _, acl := range []string{
 		"read --topic app. --prefix", "DescribeConfigs --topic app. --prefix", "describe --group *", "describe --cluster",
-		"DescribeConfigs --group app. --prefix", "read --group app. --prefix",
+		"DescribeConfigs --group app. --prefix", "read --group app. --prefix", "read --subject *",
 	} {
 		source.command("acl add mirror " + acl)
 	}

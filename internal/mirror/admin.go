@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"galgo"
 	"galgo/internal/api/adminapi"
@@ -49,21 +48,6 @@ func (s *Service) Create(ctx context.Context, by schema.Actor, r adminapi.Mirror
 	}
 	err = s.o.propose(ctx, 0, mirrors.Create{Name: m.Name, ClusterID: m.ClusterID, IsGalgo: m.IsGalgo, Creator: by, Settings: m.Settings, Sealed: m.Sealed})
 	return plan, s.o.unlessStored(m, err)
-}
-
-// refuseBeforeUpgrade is for a new mirror that cannot be whole, because a node of 0.5.0 may run it.
-func refuseBeforeUpgrade(m *mirrors.Mirror, s *adminapi.MirrorSettings) error {
-	var lacking []string
-	for part, lacks := range map[string]bool{adminapi.MirrorSchemas: m.IsGalgo && s.Registry == "", adminapi.MirrorDenials: !s.ACLs, adminapi.MirrorProtected: m.IsGalgo} {
-		if lacks && !slices.Contains(s.Without, part) {
-			lacking = append(lacking, part)
-		}
-	}
-	if s.Whole || len(lacking) == 0 {
-		return nil
-	}
-	slices.Sort(lacking)
-	return invalid("the copy would lack what gives its records their meaning or protection; run galgo cluster upgrade first, or give --without %s", strings.Join(lacking, ","))
 }
 
 // unlessStored drops the refusal of a proposal that was repeated after it had succeeded.
@@ -118,7 +102,7 @@ func changesOnlyPace(from, to adminapi.MirrorSettings) bool {
 func checkWithout(s *adminapi.MirrorSettings) error {
 	for _, part := range s.Without {
 		switch {
-		case part != adminapi.MirrorSchemas && part != adminapi.MirrorDenials && part != adminapi.MirrorProtected:
+		case !slices.Contains(adminapi.MirrorParts, part):
 			return invalid("a mirror cannot go without %.100q; want schemas, denials or protected", part)
 		case part == adminapi.MirrorSchemas && s.Registry != "":
 			return invalid("--without schemas contradicts --schemas-from; give one of them")
@@ -140,11 +124,7 @@ func (o *Options) configure(m *mirrors.Mirror, r *adminapi.MirrorRequest) (err e
 	if err := cmp.Or(checkPatterns(slices.Concat(r.Topics, r.Exclude)), checkWithout(&r.MirrorSettings)); err != nil {
 		return err
 	}
-	stored := r.MirrorSettings
-	if !stored.Whole { // A node of 0.5.0 could not update settings that it does not know.
-		stored.Without = nil
-	}
-	m.Settings = string(encodeJSON(stored))
+	m.Settings = string(encodeJSON(r.MirrorSettings))
 	if r.Credentials != nil {
 		if m.Sealed, err = o.seal(*r.Credentials); err != nil {
 			return invalid("%s", textOf(err))

@@ -32,7 +32,7 @@ func (o *Options) check(ctx context.Context, view *metadata.View, m *mirrors.Mir
 	}
 	defer l.source.Close()
 	c := sourceCheck{link: l, view: view, MirrorPlan: adminapi.MirrorPlan{Topics: []adminapi.PlannedMirrorTopic{}}}
-	for _, step := range []func(context.Context) error{c.chooseTopics, c.measure, c.checkNative, c.countGroups, c.countQueues, c.tryCopiers, c.refuseHarm} {
+	for _, step := range []func(context.Context) error{c.chooseTopics, c.measure, c.checkNative, c.countGroups, c.countQueues, c.tryCopiers, c.refuseLack} {
 		if err := step(ctx); err != nil {
 			return adminapi.MirrorPlan{}, invalid("%s", textOf(err))
 		}
@@ -231,10 +231,10 @@ func (c *sourceCheck) tryCopiers(ctx context.Context) error {
 	return err
 }
 
-func (c *sourceCheck) refuseHarm(context.Context) error {
-	harm := harmOf(c.Omissions)
-	if harm != nil {
-		return fmt.Errorf("the copy would lack what gives its records their meaning or protection. %w", harm)
+func (c *sourceCheck) refuseLack(context.Context) error {
+	lack := lackOf(c.Omissions)
+	if lack != nil {
+		return fmt.Errorf("the copy would lack what gives its records their meaning or protection. %w", lack)
 	}
 	return nil
 }

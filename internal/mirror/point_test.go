@@ -397,7 +397,7 @@ func TestAPointWaitsForItsPrerequisites(t *testing.T) {
 	for copier, want := range map[scriptedCopier]string{
 		{}:                        "point true, stable 7, commits map[7:1], complete true",
 		{err: errors.New("down")}: "point false, stable 0, commits map[], complete false",
-		{omission: adminapi.MirrorOmission{Harmful: true}}: "point false, stable 0, commits map[], complete false",
+		{omission: adminapi.MirrorOmission{Essential: true}}: "point false, stable 0, commits map[], complete false",
 	} {
 		r := newRig(t)
 		r.advance(7, 1)
@@ -416,8 +416,14 @@ func TestAMirrorFromTheLastReleaseLacksUntilItIsUpdated(t *testing.T) {
 	old := adminapi.MirrorSettings{Brokers: []string{"b"}}
 	m := &mirrors.Mirror{Name: "m", IsGalgo: true}
 	lacking := uncheckedOmissions(schema.LevelKnown, m, &old)
-	if len(lacking) != 2 || !lacking[0].Harmful || !lacking[1].Harmful {
+	if len(lacking) != 2 || !lacking[0].Essential || !lacking[1].Essential {
 		t.Errorf("it lacks %+v", lacking)
+	}
+	var stored mirrors.Mirror
+	err := new(Options).configure(&stored, &adminapi.MirrorRequest{MirrorSettings: adminapi.MirrorSettings{Brokers: old.Brokers, Without: adminapi.MirrorParts}})
+	lacking = uncheckedOmissions(schema.LevelKnown, m, new(settingsOf(&stored)))
+	if err != nil || len(lacking) > 0 {
+		t.Errorf("it lacks %+v, although it was to go without: %v", lacking, err)
 	}
 	paused, whole := old, old
 	paused.Paused, whole.Whole = true, true
@@ -433,7 +439,7 @@ func TestAMirrorBeforeTheUpgradeNamesWhatItLacks(t *testing.T) {
 		settings adminapi.MirrorSettings
 		want     string
 	}{
-		{true, adminapi.MirrorSettings{}, "--without denials,protected,schemas"},
+		{true, adminapi.MirrorSettings{}, "--without schemas,denials,protected"},
 		{true, adminapi.MirrorSettings{ACLs: true, Registry: "http://r"}, "--without protected"},
 		{false, adminapi.MirrorSettings{}, "--without denials"},
 		{false, adminapi.MirrorSettings{ACLs: true}, "<nil>"},

@@ -11,7 +11,6 @@ import (
 
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata/mirrors"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/mirror/source"
 	"galgo/internal/sys/clock"
 )
@@ -25,7 +24,7 @@ type Copier interface {
 }
 
 const (
-	// The paces are the least times between two looks of a node at the source. A registry of Confluent's kind takes several requests.
+	// The paces are the least times between two times that a node catches up with the source. A registry of Confluent's kind takes several requests.
 	galgoPace = 100 * time.Millisecond
 	otherPace = 500 * time.Millisecond
 	// failedPauseMax keeps a failure from having a whole registry read again and again.
@@ -33,14 +32,14 @@ const (
 )
 
 // prerequisites makes records and points wait for the schemas and denials that the source had when they were read (M10). It is safe
-// for concurrent use, and one look at the source serves all who wait.
+// for concurrent use, and one call of catchUp serves all who wait.
 type prerequisites struct {
 	*link
-	begun atomic.Uint64 // counts the looks
+	begun atomic.Uint64 // counts the calls of catchUp
 
 	turn    *clock.Semaphore // for the following
 	copiers []Copier
-	failure error // of the last look
+	failure error // of the last one
 	next    time.Time
 	backoff clock.Backoff
 }
@@ -49,7 +48,7 @@ func newPrerequisites(l *link) *prerequisites {
 	return &prerequisites{link: l, turn: clock.NewSemaphore(l.Clock, 1), copiers: l.Copiers()}
 }
 
-// await returns the result of a look that has begun after the call, or the failure of a recent one.
+// await returns the result of a catchUp that has begun after the call, or the failure of a recent one.
 func (p *prerequisites) await(ctx context.Context) error {
 	earlier := p.begun.Load()
 	err := p.turn.Acquire(ctx, 1)
@@ -64,11 +63,11 @@ func (p *prerequisites) await(ctx context.Context) error {
 	if pause > 0 && !clock.Sleep(ctx, p.Clock, min(pause, otherPace)) {
 		return ctx.Err()
 	}
-	p.look(ctx)
+	p.catchUp(ctx)
 	return p.failure
 }
 
-func (p *prerequisites) look(ctx context.Context) {
+func (p *prerequisites) catchUp(ctx context.Context) {
 	p.begun.Add(1)
 	pace := otherPace
 	if p.mirror.IsGalgo && p.settings.Registry == "" {
@@ -78,7 +77,7 @@ func (p *prerequisites) look(ctx context.Context) {
 	for _, c := range p.copiers {
 		omissions, err := c.CatchUp(ctx, p.mirror, p.settings, p.credentials, p.source)
 		if err == nil && p.settings.Whole {
-			err = harmOf(omissions)
+			err = lackOf(omissions)
 		}
 		if err != nil {
 			p.next, p.failure = p.Clock.Now().Add(p.backoff.Next(pace, failedPauseMax)), fmt.Errorf("records wait for their schemas and denials: %w", err)
@@ -113,27 +112,11 @@ func (l *link) followWith(ctx context.Context, copiers []Copier, dryRun bool) (o
 	return omissions, failures
 }
 
-// uncheckedOmissions says what a mirror from below schema.WholeCopies lacks. They count as harmful only after the upgrade, whose steps wait for a
-// healthy cluster.
-func uncheckedOmissions(level schema.Level, m *mirrors.Mirror, s *adminapi.MirrorSettings) (omissions []adminapi.MirrorOmission) {
-	if s.Whole || m.Promoted {
-		return nil
-	}
-	reason := fmt.Sprintf("the mirror is from before galgo cluster upgrade, and copies these only on request; after that upgrade, run galgo mirror update %s", m.Name)
-	if m.IsGalgo && s.Registry == "" {
-		omissions = append(omissions, adminapi.MirrorOmission{Kind: omittedSchema, Name: "*", Reason: reason, Harmful: level.Has(schema.WholeCopies)})
-	}
-	if !s.ACLs {
-		omissions = append(omissions, adminapi.MirrorOmission{Kind: omittedACL, Name: "denials", Reason: reason, Harmful: level.Has(schema.WholeCopies)})
-	}
-	return omissions
-}
-
-// harmOf returns nil if no omission is harmful. The reasons name the ways to go on.
-func harmOf(omissions []adminapi.MirrorOmission) error {
+// lackOf returns nil if no omission is essential. The reasons name the ways to go on.
+func lackOf(omissions []adminapi.MirrorOmission) error {
 	var reasons []string
 	for _, o := range mostImportant(omissions) {
-		if o.Harmful && len(reasons) < namesShown {
+		if o.Essential && len(reasons) < namesShown {
 			reasons = append(reasons, fmt.Sprintf("%s %q: %s", o.Kind, o.Name, o.Reason))
 		}
 	}
@@ -143,4 +126,4 @@ func harmOf(omissions []adminapi.MirrorOmission) error {
 	return errors.New(strings.Join(reasons, ". "))
 }
 
-func isHarmful(o adminapi.MirrorOmission) bool { return o.Harmful }
+func isEssential(o adminapi.MirrorOmission) bool { return o.Essential }

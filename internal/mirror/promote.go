@@ -159,11 +159,16 @@ func (p *promotion) checkOmissions(omissions []adminapi.MirrorOmission) error {
 	if i := slices.IndexFunc(omissions, isConfig); i >= 0 {
 		p.warn("topic %s goes on without %s; galgo mirror status %s lists all such configs", omissions[i].Name, omissions[i].Reason, p.mirror.Name)
 	}
-	omissions = slices.DeleteFunc(omissions, isConfig)
+	isKept := func(o adminapi.MirrorOmission) bool { return o.Kind == omittedRemoval }
+	kept := slices.IndexFunc(omissions, isKept)
+	if kept >= 0 {
+		p.warn("%s; galgo mirror status %s lists all such denials", omissions[kept].Reason, p.mirror.Name)
+	}
+	omissions = slices.DeleteFunc(slices.DeleteFunc(omissions, isConfig), isKept)
 	if len(omissions) == 0 {
 		return nil
 	}
-	grave := slices.IndexFunc(omissions, func(o adminapi.MirrorOmission) bool { return isHarmful(o) || p.goesToPoint() && spoilsPoint(o) })
+	grave := slices.IndexFunc(omissions, func(o adminapi.MirrorOmission) bool { return isEssential(o) || p.goesToPoint() && spoilsPoint(o) })
 	o := omissions[max(grave, 0)]
 	text := fmt.Sprintf("%s %q%s cannot be copied: %s", o.Kind, o.Name, andMore(len(omissions)-1), o.Reason)
 	if !p.request.Force && (!p.request.Lost || grave >= 0) {

@@ -107,7 +107,7 @@ func (r *round) translateQueues(view *metadata.View, indexes map[string][]int) {
 		}
 		if lacks != nil {
 			qs.unread = append(qs.unread, q.Name)
-			qs.lacking = append(qs.lacking, adminapi.MirrorOmission{Kind: omittedQueue, Name: q.Name, Reason: textOf(lacks), Harmful: repeatsJobs})
+			qs.lacking = append(qs.lacking, adminapi.MirrorOmission{Kind: omittedQueue, Name: q.Name, Reason: textOf(lacks), Essential: repeatsJobs})
 		}
 	}
 	qs.read, qs.working = nil, slices.Compact(qs.working)
@@ -176,7 +176,7 @@ func (r *round) nextQueues(view *metadata.View, m *mirrors.Mirror) mirrors.Chang
 func (qs *roundQueues) omissions() []adminapi.MirrorOmission {
 	all := slices.Clone(qs.lacking)
 	for _, c := range qs.conflicts {
-		all = append(all, adminapi.MirrorOmission{Kind: omittedQueue, Name: c.Name, Reason: textOf(c.Err), Harmful: true})
+		all = append(all, adminapi.MirrorOmission{Kind: omittedQueue, Name: c.Name, Reason: textOf(c.Err), Essential: true})
 	}
 	return all
 }

@@ -123,7 +123,7 @@ func mostImportant(omissions []adminapi.MirrorOmission) []adminapi.MirrorOmissio
 		switch {
 		case spoilsPoint(o):
 			return 0
-		case o.Harmful || o.Misread:
+		case o.Essential || o.Misread:
 			return 1
 		case o.Kind != omittedConfig:
 			return 2
@@ -131,7 +131,7 @@ func mostImportant(omissions []adminapi.MirrorOmission) []adminapi.MirrorOmissio
 		return 3
 	}
 	ranked := slices.SortedStableFunc(slices.Values(omissions), func(a, b adminapi.MirrorOmission) int { return rank(a) - rank(b) })
-	ranked = slices.CompactFunc(ranked, func(a, b adminapi.MirrorOmission) bool { return a == b && a.Harmful }) // Each topic may repeat one about its source.
+	ranked = slices.CompactFunc(ranked, func(a, b adminapi.MirrorOmission) bool { return a == b && a.Essential }) // Each topic may repeat one about its source.
 	return ranked[:min(len(ranked), omissionsMax)]
 }
 

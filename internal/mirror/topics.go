@@ -34,6 +34,7 @@ const (
 	omittedSchema     = "schema"
 	omittedACL        = "acl"
 	omittedProtection = "protection"
+	omittedRemoval    = "kept" // of a denial that the source no longer has
 )
 
 // topicCopier makes topics, partitions and configs follow. One task uses it.
@@ -218,7 +219,7 @@ func (l *link) checkProtection(t *metadata.SourceTopic) []adminapi.MirrorOmissio
 		delete(t.Configs, galgo.OptionProtected)
 	case l.mirror.IsGalgo && l.settings.Whole && t.Configs[galgo.OptionProtected] == "":
 		const reason = "the source runs release 0.5.0, which does not tell which topics are protected; upgrade it, or give --without protected"
-		return []adminapi.MirrorOmission{{Kind: omittedProtection, Name: "*", Reason: reason, Harmful: true}}
+		return []adminapi.MirrorOmission{{Kind: omittedProtection, Name: "*", Reason: reason, Essential: true}}
 	}
 	return nil
 }

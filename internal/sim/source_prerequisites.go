@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"fmt"
+	"strconv"
 
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
@@ -17,6 +18,7 @@ type prerequisites struct{ schemas, denials int }
 
 const (
 	prerequisitesMax = 12
+	versionsPerPage  = 5
 	sourceSubject    = inputTopic + "-value"
 )
 
@@ -37,23 +39,32 @@ func (s *sourceCluster) addPrerequisite() {
 	}
 }
 
-func (c sourceClient) Denials(ctx context.Context) ([]source.ACL, error) {
+func (c sourceClient) Denials(ctx context.Context, _ []string) ([]source.ACL, source.Users, error) {
 	const onTopic, prefixed, read, deny = 2, 4, 3, 2
-	return askSource(ctx, c, func() (all []source.ACL) {
+	all, err := askSource(ctx, c, func() (all []source.ACL) {
 		for n := 1; n <= c.has.denials; n++ {
 			all = append(all, source.ACL{Principal: deniedReader(n), Host: "*", Name: mirroredStream + ".", Resource: onTopic, Pattern: prefixed, Operation: read, Permission: deny})
 		}
 		return all
 	})
+	return all, nil, err
 }
 
-// Schemas has pages of five versions.
 func (c sourceClient) Schemas(ctx context.Context, r adminapi.SchemaExportRequest) (adminapi.SchemaExport, error) {
 	return askSource(ctx, c, func() adminapi.SchemaExport {
 		last := uint32(c.has.schemas)
-		page := adminapi.SchemaExport{Revision: uint64(last), Settings: map[string]adminapi.SubjectSettings{sourceSubject: {}}}
-		for n := max(r.Version, 1); n <= last && !r.OnlyRevision; n++ {
-			if len(page.Versions) == 5 {
+		page := adminapi.SchemaExport{
+			Revision: uint64(last), Mark: fmt.Sprint(last), NextIDs: map[string]uint32{"": last + 1},
+			Settings: map[string]adminapi.SubjectSettings{sourceSubject: {}},
+		}
+		first := max(r.Version, 1)
+		since, err := strconv.Atoi(r.Since)
+		page.IsAddition = err == nil && c.has.schemas-since <= versionsPerPage
+		if page.IsAddition {
+			first = uint32(since) + 1
+		}
+		for n := first; n <= last && !r.OnlyRevision; n++ {
+			if len(page.Versions) == versionsPerPage {
 				page.Next = &adminapi.SchemaExportRequest{Subject: sourceSubject, Version: n}
 				break
 			}

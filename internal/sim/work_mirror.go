@@ -198,7 +198,6 @@ func (a *mirrorAdmin) promoteEarly(ctx context.Context) {
 }
 
 func (a *mirrorAdmin) promote(ctx context.Context, r adminapi.PromoteRequest) {
-	r.Force = r.Force || !a.status.Settings.Whole // Below schema.WholeCopies, what it goes without is an omission.
 	a.attempt = promotionAttempt{a.source.now(), r.Force, r.Topics}
 	defer func() { a.attempt = promotionAttempt{} }()
 	r.PartialTransactions = r.Lost && (!a.source.isGalgo || oneIn(a.rng, 4))

@@ -46,21 +46,18 @@ func (f *Copier) CatchUp(ctx context.Context, m *mirrors.Mirror, s adminapi.Mirr
 
 // Follow copies the denials of the source, or all its ACLs. It proposes nothing if nothing has changed.
 func (f *Copier) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, _ adminapi.MirrorCredentials, from source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error) {
-	c := copying{backend: f.backend, mirror: m.ID, narrows: !s.ACLs, onlyDenials: !s.ACLs, sparesUsers: m.IsGalgo && !s.ACLs}
+	c := copying{backend: f.backend, mirror: m.ID, narrows: !s.ACLs, onlyDenials: !s.ACLs}
 	c.removable = f.backend.View().Mirrors().ClaimedACLs(m.ID)
 	return f.copy(ctx, &c, m, &s, from, dryRun)
 }
 
 // read returns no error for a source without an authorizer, unless ACLs have been copied from it.
 func (c *copying) read(ctx context.Context, from source.Cluster, mirror string) error {
-	list, off := from.ACLs, "--acls=false"
-	if c.onlyDenials {
-		list = from.Denials
-	}
+	off := "--acls=false"
 	if c.narrows {
 		off = "--without denials"
 	}
-	listed, err := list(ctx)
+	listed, err := c.list(ctx, from)
 	switch {
 	case errors.Is(err, source.ErrNoAuthorizer) && len(c.removable) == 0:
 	case errors.Is(err, source.ErrNoAuthorizer):
@@ -81,6 +78,18 @@ func (c *copying) read(ctx context.Context, from source.Cluster, mirror string) 
 	return nil
 }
 
+func (c *copying) list(ctx context.Context, from source.Cluster) (listed []source.ACL, err error) {
+	if !c.onlyDenials {
+		return from.ACLs(ctx)
+	}
+	var others []string
+	if c.followsUsers && len(c.removable) > 0 {
+		others = deniedUsers(c.backend.View())
+	}
+	listed, c.born, err = from.Denials(ctx, others)
+	return listed, err
+}
+
 func compareEntries(a, b entry) int {
 	return cmp.Or(strings.Compare(a.Principal, b.Principal), policy.CompareACLs(a.ACL, b.ACL))
 }
@@ -89,7 +98,7 @@ func (f *Copier) copy(ctx context.Context, c *copying, m *mirrors.Mirror, s *adm
 	if m.Promoted || !s.ACLs && !s.Carries(adminapi.MirrorDenials) {
 		return nil, nil
 	}
-	c.added = map[policy.Binding]bool{}
+	c.added, c.followsUsers = map[policy.Binding]bool{}, m.IsGalgo && !s.ACLs
 	err := c.read(ctx, from, m.Name)
 	if err != nil {
 		return nil, err
@@ -125,9 +134,9 @@ type copying struct {
 	mirror  uint64
 	// onlyDenials leaves other ACLs as they are. narrows leaves out the denials that concern no copy.
 	onlyDenials, narrows bool
-	// sparesUsers keeps the denials of this cluster's users. A galgo source also drops those of a user that it deletes or renames,
-	// while the grants here stay.
-	sparesUsers bool
+	// followsUsers keeps the denials of a user that has left the source; see users.go.
+	followsUsers bool
+	born         source.Users
 	// removable has the claims from before the source was read, ascending. A later one may be of an ACL that is newer than the reading.
 	removable []mirrors.ACLSum
 	entries   []entry
@@ -139,13 +148,14 @@ type copying struct {
 type plan struct {
 	oldAllows            []policy.Binding
 	newDenies, newAllows []*entry // each lacks its claim, its ACL or both
+	userClaims           []mirrors.ACLSum
 	oldDenies            []policy.Binding
 	released             []mirrors.ACLSum
 	omissions            []adminapi.MirrorOmission
 }
 
 func (p *plan) isEmpty() bool {
-	return len(p.oldAllows)+len(p.newDenies)+len(p.newAllows)+len(p.oldDenies)+len(p.released) == 0
+	return len(p.oldAllows)+len(p.newDenies)+len(p.newAllows)+len(p.userClaims)+len(p.oldDenies)+len(p.released) == 0
 }
 
 func (c *copying) plan(view *metadata.View) (p plan) {
@@ -165,9 +175,12 @@ func (c *copying) plan(view *metadata.View) (p plan) {
 			p.newAllows = append(p.newAllows, e)
 		}
 		kept[sum] = true
+		if c.followsUsers && e.refusal == nil {
+			c.planUserClaim(view, e.Binding, &p, kept)
+		}
 	}
 	for _, o := range omissions {
-		p.omissions = append(p.omissions, c.withHarm(o))
+		p.omissions = append(p.omissions, c.asEssential(o))
 	}
 	old := map[mirrors.ACLSum]bool{}
 	for _, sum := range c.removable {
@@ -186,9 +199,9 @@ func (c *copying) plan(view *metadata.View) (p plan) {
 		case !b.Deny && c.onlyDenials: // It is from a time when all ACLs followed.
 			delete(old, sum)
 		case others:
-		case b.Deny && c.sparesUsers && isOfUser(view, b):
+		case b.Deny && c.mustStay(view, b):
 			delete(old, sum)
-			p.omissions = append(p.omissions, adminapi.MirrorOmission{Kind: "acl", Name: b.Principal, Reason: fmt.Sprintf(sparedReason, b)})
+			p.omissions = append(p.omissions, keptDenial(b))
 		case b.Deny:
 			p.oldDenies = append(p.oldDenies, b)
 		default:
@@ -199,10 +212,10 @@ func (c *copying) plan(view *metadata.View) (p plan) {
 	return p
 }
 
-// withHarm marks a denial that is left out. Where all ACLs follow, those that it limits are left out with it.
-func (c *copying) withHarm(o adminapi.MirrorOmission) adminapi.MirrorOmission {
+// asEssential marks a denial that is left out. Where all ACLs follow, those that it limits are left out with it.
+func (c *copying) asEssential(o adminapi.MirrorOmission) adminapi.MirrorOmission {
 	if c.narrows {
-		o.Harmful, o.Reason = true, o.Reason+"; --without denials goes on without any"
+		o.Essential, o.Reason = true, o.Reason+"; --without denials goes on without any"
 	}
 	return o
 }
@@ -218,11 +231,20 @@ func (c *copying) apply(ctx context.Context, p *plan) error {
 	if err := c.add(ctx, p.newAllows); err != nil {
 		return err
 	}
-	if err := c.remove(ctx, p.oldDenies); err != nil {
+	err := c.claimAll(ctx, p.userClaims, false)
+	if err == nil {
+		err = c.remove(ctx, p.oldDenies)
+	}
+	if err != nil {
 		return err
 	}
-	for sums := range slices.Chunk(p.released, mirrors.BatchMax) {
-		if code := c.claim(ctx, mirrors.ClaimACLs{Sums: sums, Release: true}); code != galgo.CodeOK {
+	return c.claimAll(ctx, p.released, true)
+}
+
+func (c *copying) claimAll(ctx context.Context, all []mirrors.ACLSum, release bool) error {
+	for sums := range slices.Chunk(all, mirrors.BatchMax) {
+		code := c.claim(ctx, mirrors.ClaimACLs{Sums: sums, Release: release})
+		if code != galgo.CodeOK {
 			return broker.ErrorOf(code)
 		}
 	}

@@ -23,7 +23,8 @@ import (
 // listed is a source with the ACLs of parse.
 type listed struct {
 	source.Cluster
-	text string
+	text  string
+	users source.Users
 }
 
 func (l listed) ACLs(context.Context) (all []source.ACL, _ error) {
@@ -36,9 +37,9 @@ func (l listed) ACLs(context.Context) (all []source.ACL, _ error) {
 	return all, nil
 }
 
-func (l listed) Denials(ctx context.Context) ([]source.ACL, error) {
+func (l listed) Denials(ctx context.Context, _ []string) ([]source.ACL, source.Users, error) {
 	all, err := l.ACLs(ctx)
-	return slices.DeleteFunc(all, func(a source.ACL) bool { return a.Permission != deny }), err
+	return slices.DeleteFunc(all, func(a source.ACL) bool { return a.Permission != deny }), l.users, err
 }
 
 // parse takes ann+t to allow reads of a topic, and ann-t to deny them. t. is a prefix, and t-value a subject.
@@ -239,7 +240,29 @@ func TestDenialsFollowWithoutOtherACLs(t *testing.T) {
 	want("beside an own topic", "ann-shop.copy bob-x old+a", follow("bob-x ann-shop. cy-other"))
 
 	omissions, err := r.Follow(t.Context(), r.mirror, whole, none, listed{text: "Group:interns-shop."}, true)
-	if err != nil || len(omissions) != 1 || !omissions[0].Harmful {
+	if err != nil || len(omissions) != 1 || !omissions[0].Essential {
 		t.Errorf("a denial that cannot work here gives %+v, %v", omissions, err)
+	}
+}
+
+func TestTheDenialOfAUserGoesOnlyIfTheSameUserHasLostIt(t *testing.T) {
+	r := newRig(t)
+	galgoMirror := *r.mirror
+	galgoMirror.IsGalgo = true
+	settings, none := adminapi.MirrorSettings{Whole: true}, adminapi.MirrorCredentials{}
+	for _, name := range []string{"pardoned", "deleted", "replaced", "unknown"} {
+		r.node.UserWith(t, name, galgo.GlobalPermissions{})
+	}
+	before := listed{text: "pardoned-t deleted-t replaced-t unknown-t", users: source.Users{"User:pardoned": 1, "User:deleted": 2, "User:replaced": 3}}
+	_, err := r.CatchUp(t.Context(), &galgoMirror, settings, none, before)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		after := listed{users: source.Users{"User:pardoned": 1, "User:replaced": 4, "User:unknown": 5}}
+		omissions, err := r.Follow(t.Context(), &galgoMirror, settings, none, after, false)
+		if err != nil || len(omissions) != 3 || r.stored() != "deleted-t replaced-t unknown-t" {
+			t.Errorf("there are %q, with the omissions %+v: %v", r.stored(), omissions, err)
+		}
 	}
 }

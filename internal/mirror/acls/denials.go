@@ -1,7 +1,6 @@
 package acls
 
 import (
-	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 )
@@ -38,11 +37,4 @@ func appendForEachCopy(list []entry, view *metadata.View, mirror uint64, pattern
 		}
 	}
 	return list
-}
-
-const sparedReason = "the source no longer has %v, but a mirror gives no user of this cluster more rights; remove it with galgo acl remove, or delete the user"
-
-func isOfUser(view *metadata.View, b policy.Binding) bool {
-	_, exists := view.User(galgo.NamedID(policy.StoredName(b.Principal)))
-	return exists
 }

@@ -40,7 +40,7 @@ type partitionCopy struct {
 	stop           *mirrors.Stop // that is to be recorded
 	accepted       *mirrors.Stop
 	sourceEnd      uint64
-	cleared        clearance
+	ready          readyRecords
 	thinned        uint64 // see partition.ImportRequest
 	notBefore      time.Time
 
@@ -51,8 +51,8 @@ type partitionCopy struct {
 	progress Progress
 }
 
-// clearance says that the records of a leader below an offset have their prerequisites. Another leader may have other records there.
-type clearance struct {
+// readyRecords says that the records of a leader below an offset have their prerequisites. Another leader may have other records there.
+type readyRecords struct {
 	leader source.Leader
 	below  uint64
 }

@@ -39,7 +39,7 @@ type fetcher struct {
 	retentions map[string]uint64               // of tombstones, by topic, as read after its response
 	served     []source.Partition              // those with records in the response
 	ends       map[source.Partition]source.End // of these, as read after it
-	hasLooked  bool                            // for their prerequisites
+	hasWaited  bool                            // for their prerequisites
 	lacking    error                           // the result of that
 }
 
@@ -59,7 +59,7 @@ func (f *fetcher) fetch(ctx context.Context, req source.FetchRequest, copies []*
 		f.o.Clock.Wait(ctx, nil, f.asked.Add(paceMin))
 		return
 	}
-	f.served, f.ends, f.hasLooked = nil, nil, false
+	f.served, f.ends, f.hasWaited = nil, nil, false
 	for i := range fetched {
 		if len(fetched[i].Records) > 0 {
 			f.served = append(f.served, copies[i].name)
@@ -195,7 +195,7 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 				return err
 			}
 		}
-		err = f.clear(ctx, c, got, c.base+run.Next)
+		err = f.awaitReady(ctx, c, got, c.base+run.Next)
 		if err != nil {
 			return err
 		}
@@ -215,17 +215,17 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 	return nil
 }
 
-// clear returns when the records below an offset have their prerequisites (M10). One look serves all that the source had at the
+// awaitReady returns when the records below an offset have their prerequisites (M10). One wait serves all that the source had at the
 // response, so a backlog waits once.
-func (f *fetcher) clear(ctx context.Context, c *partitionCopy, got *source.Fetched, below uint64) error {
-	if c.cleared.leader == c.leader && below <= c.cleared.below {
+func (f *fetcher) awaitReady(ctx context.Context, c *partitionCopy, got *source.Fetched, below uint64) error {
+	if c.ready.leader == c.leader && below <= c.ready.below {
 		return nil
 	}
-	if !f.hasLooked {
-		f.hasLooked, f.lacking = true, f.o.AwaitPrerequisites(ctx)
+	if !f.hasWaited {
+		f.hasWaited, f.lacking = true, f.o.AwaitPrerequisites(ctx)
 	}
 	if f.lacking == nil {
-		c.cleared = clearance{c.leader, got.Stable}
+		c.ready = readyRecords{c.leader, got.Stable}
 	}
 	return f.lacking
 }

@@ -197,7 +197,7 @@ func TestRecordsWaitForTheirPrerequisitesAndABacklogWaitsOnce(t *testing.T) {
 	c.valid.Store(true)
 	fetch := func(step string, stable, wantNext uint64, wantLooks int) {
 		t.Helper()
-		f.hasLooked = false
+		f.hasWaited = false
 		got := source.Fetched{Stable: stable, Records: records.AppendPlain(nil, int64(c.Next), []records.Plain{{Value: []byte("v"), Time: 5}})}
 		err := f.take(t.Context(), &c, &got, nil)
 		if !errors.Is(err, lacking) || c.Next != wantNext || looks != wantLooks {

@@ -2,6 +2,7 @@ package kafkasource
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -60,29 +61,34 @@ func configsOf(r kmsg.DescribeConfigsResponseResource) (c source.Configs) {
 
 // ACLs implements source.Cluster.
 func (c *cluster) ACLs(ctx context.Context) ([]source.ACL, error) {
-	return c.listACLs(ctx, kmsg.ACLPermissionTypeAny)
+	all, _, err := c.listACLs(ctx, kmsg.ACLPermissionTypeAny, nil)
+	return all, err
 }
 
 // Denials implements source.Cluster.
-func (c *cluster) Denials(ctx context.Context) ([]source.ACL, error) {
-	return c.listACLs(ctx, kmsg.ACLPermissionTypeDeny)
+func (c *cluster) Denials(ctx context.Context, others []string) ([]source.ACL, source.Users, error) {
+	return c.listACLs(ctx, kmsg.ACLPermissionTypeDeny, others)
 }
 
-func (c *cluster) listACLs(ctx context.Context, permission kmsg.ACLPermissionType) (all []source.ACL, _ error) {
+func (c *cluster) listACLs(ctx context.Context, permission kmsg.ACLPermissionType, others []string) (all []source.ACL, users source.Users, _ error) {
+	asked, _ := json.Marshal(others) // It is plain data.
 	r, err := askAny[*kmsg.DescribeACLsResponse](ctx, c, func() kmsg.Request {
 		req := &kmsg.DescribeACLsRequest{
 			ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
 			Operation: kmsg.ACLOperationAny, PermissionType: permission,
 		}
 		req.UnknownTags.Set(gaps.Tag, nil) // A galgo source then adds the ACLs on subjects.
+		req.UnknownTags.Set(gaps.UsersTag, asked)
 		return req
 	})
 	if err == nil && r.ErrorCode == kerr.SecurityDisabled.Code {
 		err = source.ErrNoAuthorizer
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
+	field, _ := gaps.UsersIn(&r.UnknownTags)
+	_ = json.Unmarshal(field, &users) // Kafka tells none.
 	for _, on := range r.Resources {
 		for _, a := range on.ACLs {
 			all = append(all, source.ACL{
@@ -91,7 +97,7 @@ func (c *cluster) listACLs(ctx context.Context, permission kmsg.ACLPermissionTyp
 			})
 		}
 	}
-	return all, refusal(r.ErrorCode, "Describe", "cluster", "")
+	return all, users, refusal(r.ErrorCode, "Describe", "cluster", "")
 }
 
 // Sizes implements source.Cluster. It does not count tiered storage.

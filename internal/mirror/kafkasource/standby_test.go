@@ -11,7 +11,10 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/config"
+	"galgo/internal/mirror/kafkasource"
+	"galgo/internal/mirror/source"
 	"galgo/internal/protocol/kafka/kafkatest"
 	"galgo/internal/testutil/testenv"
 )
@@ -236,11 +239,12 @@ func TestAUserThatLeavesTheSourceGainsNoRightAtTheStandby(t *testing.T) {
 	}
 	for _, user := range []string{"deleted", "pardoned"} {
 		s.check(s.there.CreateUser(ctx, client.UserSpec{Name: user, Password: "password"}))
+		s.check(s.here.CreateUser(ctx, client.UserSpec{Name: user, Password: "password"}))
 		s.check(s.there.Admin().AddACLs(ctx, denial(user)))
 	}
-	s.check(s.here.CreateUser(ctx, client.UserSpec{Name: "deleted", Password: "password"}))
 	s.check(s.admin.CreateMirror(ctx, s.request))
 	s.await("the denials", func() bool { return isDenied("deleted") && isDenied("pardoned") })
+	s.awaitPoint()
 	s.check(nil, s.there.DeleteUser(ctx, galgo.NamedID("deleted")))
 	s.check(s.there.CreateUser(ctx, client.UserSpec{Name: "deleted", Password: "of another person"}))
 	s.check(s.there.Admin().RemoveACLs(ctx, denial("pardoned")))
@@ -249,6 +253,7 @@ func TestAUserThatLeavesTheSourceGainsNoRightAtTheStandby(t *testing.T) {
 	if !isDenied("deleted") {
 		t.Error("the denial of a user that the source has deleted is gone")
 	}
+	s.check(s.admin.PromoteMirror(ctx, client.PromoteRequest{MirrorTopics: client.MirrorTopics{Name: "m"}, DryRun: true}))
 	s.check(s.admin.RemoveACLs(ctx, denial("deleted")))
 	s.await("the end of the report", func() bool { return len(s.status().Omissions) == 0 })
 }
@@ -287,15 +292,71 @@ func TestClustersThatFollowEachOtherDoNotUseUpTheirSchemaIDs(t *testing.T) {
 	s.request.Topics = []string{"out"}
 	s.check(s.admin.CreateMirror(ctx, s.request))
 	s.check(s.there.Admin().CreateMirror(ctx, back))
-	lastID := func() uint32 {
+	producer, backProducer := s.from.Kafka(), s.to.Kafka()
+	var ids []uint32
+	for n := range 5 {
+		ids = append(ids, s.register(s.there, fmt.Sprint("field", n)))
+		producer.ProduceSync(ctx, &kgo.Record{Topic: "out"})
 		s.awaitPoint()
-		found, err := s.admin.Schemas().OfRecord(ctx, client.RecordSchemaRequest{Topic: "out", ID: 1})
-		s.check(found, err)
-		return found.LastID
+		now := time.Now()
+		s.await("the way back", func() bool {
+			backProducer.ProduceSync(ctx, &kgo.Record{Topic: "back"})
+			m, err := s.there.Admin().Mirror(ctx, "m")
+			return err == nil && m.CompleteAt.After(now)
+		})
 	}
-	first := lastID()
-	lastID()
-	if later := lastID(); later != first {
-		t.Errorf("without any schema, the last id has grown from %d to %d", first, later)
+	if ids[4] != ids[1]+3 {
+		t.Errorf("the ids are %v", ids)
 	}
+}
+
+func TestAStandbyGivesNoIDThatItsSourceGivesNext(t *testing.T) {
+	t.Parallel()
+	s, ctx := newStandby(t, kafkatest.Start(t)), t.Context()
+	s.from.Topic("payments", 1)
+	// The source is a former standby: it has copied a high id, and has reserved those that follow.
+	there := s.there.Admin().Schemas()
+	s.check(nil, there.Configure(ctx, client.SubjectChange{LastID: 900_000_000}))
+	s.register(s.there, "copied")
+	s.check(nil, there.Configure(ctx, client.SubjectChange{LastID: 902_000_000}))
+	s.check(s.admin.CreateMirror(ctx, s.request))
+	s.awaitPoint()
+	s.takeOver()
+	id := s.register(s.here, "other")
+	if id < 903_000_000 {
+		t.Errorf("it gives the id %d, and the source may have given 902000001 unseen", id)
+	}
+}
+
+func TestASourceSendsOnlyTheSchemasThatAreNew(t *testing.T) {
+	t.Parallel()
+	s, ctx := newStandby(t, kafkatest.Start(t)), t.Context()
+	from, err := kafkasource.Open(source.Config{
+		Brokers: s.request.Brokers, Security: adminapi.MirrorSecurity{Mechanism: "PLAIN"}, Credentials: adminapi.MirrorCredentials{Username: "mirror", Password: "password"},
+	})
+	s.check(from, err)
+	defer from.Close()
+	var page adminapi.SchemaExport
+	want := func(after string, isAddition bool, versions int) {
+		t.Helper()
+		page, err = from.Schemas(ctx, adminapi.SchemaExportRequest{Since: page.Mark})
+		if err != nil || page.IsAddition != isAddition || len(page.Versions) != versions {
+			t.Fatalf("after %s it sends %+v, %v", after, page, err)
+		}
+	}
+	there := s.there.Admin().Schemas()
+	s.register(s.there, "a")
+	want("the start", false, 1)
+	s.from.Topic("payments", 1)
+	want("another op", true, 0)
+	s.register(s.there, "b")
+	want("a version", true, 1)
+	s.check(there.Register(ctx, client.SchemaProposal{
+		Subject: "refunds-value", Type: "AVRO", Text: `["null","Payment"]`, References: []client.SchemaReference{{Name: "Payment", Subject: "payments-value", Version: 1}},
+	}))
+	want("a reference", true, 2)
+	s.check(there.Delete(ctx, client.SchemaDeletion{Subject: "payments-value", Version: 2}))
+	want("a deletion", false, 3)
+	s.check(nil, there.Configure(ctx, client.SubjectChange{Subject: "payments-value", Compatibility: "NONE"}))
+	want("a setting", false, 3)
 }

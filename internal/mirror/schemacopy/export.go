@@ -1,14 +1,18 @@
 package schemacopy
 
 import (
+	"maps"
+
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata/subjects"
 )
 
-// OfExport returns the registry of a galgo source, from all pages of its export. The ids that it has only reserved do not
-// count, or two clusters that follow each other would reserve all there are.
-func OfExport(pages []adminapi.SchemaExport, o Options) *Source {
+// OfExport returns the registry of a galgo source, from all pages of its export. former is needed only for an addition.
+func OfExport(pages []adminapi.SchemaExport, former *Source, o Options) *Source {
 	s := newSource(nil, o)
+	if pages[0].IsAddition {
+		s = former.newAddition(nil)
+	}
 	for _, page := range pages {
 		for i := range page.Versions {
 			v := &page.Versions[i]
@@ -19,6 +23,7 @@ func OfExport(pages []adminapi.SchemaExport, o Options) *Source {
 			s.settings[subjects.ParseName(name)] = settings
 		}
 		s.IsPartial = s.IsPartial || page.IsPartial
+		maps.Copy(s.NextIDs, page.NextIDs)
 	}
 	return s
 }

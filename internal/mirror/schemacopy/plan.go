@@ -91,7 +91,11 @@ func (p *planner) conflict(v *adminapi.Schema, format string, args ...any) {
 
 // referred returns nil if the source lacks the version.
 func (p *planner) referred(by *adminapi.Schema, r adminapi.SchemaReference) *adminapi.Schema {
-	return p.versions[numbered{subjects.NameIn(subjects.ParseName(by.Subject).Context, r.Subject), r.Version}]
+	return p.versions[referredBy(by, r)]
+}
+
+func referredBy(by *adminapi.Schema, r adminapi.SchemaReference) numbered {
+	return numbered{subjects.NameIn(subjects.ParseName(by.Subject).Context, r.Subject), r.Version}
 }
 
 // sourcesOf returns the texts of a version, whose Imports may have duplicates, and removes those.
@@ -148,10 +152,20 @@ func (p *planner) readTarget(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	compared := map[subjects.Name]bool{} // An addition concerns only the subjects of its versions.
+	for key := range p.versions {
+		compared[key.name], compared[subjects.Name{Context: key.name.Context}] = true, true
+	}
 	for _, s := range all {
 		n := subjects.ParseName(s)
-		if _, copied := p.source.settings[n]; !copied {
+		original := n
+		if p.source.options.StandIns {
+			original.Subject = strings.TrimSuffix(n.Subject, subjects.StandInSuffix)
+		}
+		if !p.source.HasSubject(n) && !p.source.HasSubject(original) {
 			p.shared[n.Context] = true
+		}
+		if !compared[n] && !compared[original] {
 			continue
 		}
 		versions, err := p.target.Versions(ctx, s)
@@ -163,7 +177,7 @@ func (p *planner) readTarget(ctx context.Context) error {
 		}
 	}
 	for n := range p.source.settings {
-		if n.Check() != nil { // visit has named it.
+		if n.Check() != nil || p.source.IsAddition && !compared[n] { // visit has named an invalid one.
 			continue
 		}
 		if p.configs[n], err = p.target.Config(ctx, n.String()); err != nil {
@@ -202,10 +216,12 @@ func (p *planner) compare(ctx context.Context, v *adminapi.Schema) error {
 		p.conflict(v, "its id %d has the GUID %s in the cluster, and %s in the source", v.ID, holder.GUID, v.GUID)
 	case exists && has.ID != v.ID:
 		p.conflict(v, "it has the id %d in the cluster, and %d in the source", has.ID, v.ID)
-		p.Conflicts[len(p.Conflicts)-1].Undecodable = true
+		note := &p.Conflicts[len(p.Conflicts)-1]
+		note.HasStandIn = p.addStandIn(v)
+		note.Undecodable = !note.HasStandIn
 	case has.Deleted && !v.Deleted:
 		p.conflict(v, "it is deleted in the cluster, but not in the source")
-	case slices.ContainsFunc(v.References, func(r adminapi.SchemaReference) bool { return !p.usable[p.referred(v, r)] }):
+	case p.lacksReference(v):
 		p.conflict(v, "it refers to a version that cannot be copied")
 		p.Conflicts[len(p.Conflicts)-1].Undecodable = !exists
 	case exists:
@@ -222,6 +238,32 @@ func (p *planner) compare(ctx context.Context, v *adminapi.Schema) error {
 		p.Delete = append(p.Delete, v)
 	}
 	return p.warnIfHidden(ctx, v, key.name)
+}
+
+func (p *planner) lacksReference(v *adminapi.Schema) bool {
+	return slices.ContainsFunc(v.References, func(r adminapi.SchemaReference) bool { return !p.usable[p.referred(v, r)] })
+}
+
+// addStandIn reports whether the id of a version gets its meaning without that version. As in a restore, the stand-in has the id as
+// its number, and is deleted softly. In another context than the default one, a reader finds an id only by the subject itself.
+func (p *planner) addStandIn(v *adminapi.Schema) bool {
+	standIn, n := *v, subjects.ParseName(v.Subject)
+	standIn.Subject, standIn.Version = v.Subject+subjects.StandInSuffix, v.ID
+	key := keyOf(standIn.SchemaVersion)
+	has, exists := p.existing[key]
+	switch {
+	case !p.source.options.StandIns, n.Context != "", key.name.Check() != nil, p.lacksReference(v):
+		return false
+	case exists && has.ID != v.ID, p.isReadOnly(n), p.isReadOnly(subjects.Name{}):
+		return false
+	}
+	if !exists {
+		p.existing[key], p.Add = standIn.SchemaVersion, append(p.Add, &standIn)
+	}
+	if !has.Deleted && !slices.ContainsFunc(p.Delete, func(d *adminapi.Schema) bool { return keyOf(d.SchemaVersion) == key }) {
+		p.Delete = append(p.Delete, &standIn)
+	}
+	return true
 }
 
 // warnIfHidden finds a version that is moved out of the default context, in which its subject has its id for another schema.
@@ -245,8 +287,13 @@ func isNotFound(err error) bool {
 	return code == galgo.CodeResourceNotFound
 }
 
+func (p *planner) isReadOnly(n subjects.Name) bool {
+	return strings.HasPrefix(p.configs[n].Effective.Mode, subjects.ReadOnly.String())
+}
+
 func (p *planner) demandWritable(n subjects.Name) bool {
-	if mode := p.configs[n].Effective.Mode; strings.HasPrefix(mode, subjects.ReadOnly.String()) {
+	if p.isReadOnly(n) {
+		mode := p.configs[n].Effective.Mode
 		p.Conflicts = append(p.Conflicts, Note{Subject: n.String(), Text: fmt.Sprintf("%s is in the mode %s; see galgo schema mode", n.Describe(), mode)})
 		return false
 	}

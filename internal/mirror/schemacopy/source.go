@@ -30,6 +30,7 @@ const readsMax = 4
 type Note struct {
 	Subject, Text string
 	Undecodable   bool // its records are, because something in the cluster keeps it out
+	HasStandIn    bool // the version is kept out, but its id is not; see Options.StandIns
 }
 
 // Options choose what is copied, and where to.
@@ -38,25 +39,35 @@ type Options struct {
 	Exclude []string // subjects, as the source names them
 	// EndImports takes the source's subjects out of the mode IMPORT, in which a crash during Apply leaves one.
 	EndImports bool
+	// StandIns copies a version whose number has another id in the cluster into the subject with subjects.StandInSuffix, so that
+	// its records can be decoded.
+	StandIns bool
 }
 
 // Source is the content of a registry, under the names that it will have in the cluster.
 type Source struct {
 	// Unsupported names the rules, metadata and settings that a copy would lose.
 	Unsupported []Note
-	IsPartial   bool // see adminapi.SchemaExport
-	warnings    []string
+	// These are as in adminapi.SchemaExport.
+	IsPartial, IsAddition bool
+	NextIDs               map[string]uint32
+	warnings              []string
 
 	versions []*adminapi.Schema
 	lastIDs  map[string]uint32                          // by context, with those of excluded subjects
 	settings map[subjects.Name]adminapi.SubjectSettings // the own ones of each subject, and the effective ones of each context
+	// isDeleted has each version that this read of the API or a former one has found.
+	isDeleted map[numbered]bool
 
 	api     API
 	options Options
 }
 
 func newSource(api API, o Options) *Source {
-	return &Source{api: api, options: o, lastIDs: map[string]uint32{}, settings: map[subjects.Name]adminapi.SubjectSettings{}}
+	return &Source{
+		api: api, options: o, NextIDs: map[string]uint32{}, lastIDs: map[string]uint32{},
+		settings: map[subjects.Name]adminapi.SubjectSettings{}, isDeleted: map[numbered]bool{},
+	}
 }
 
 // LastIDs returns the highest id of each context.
@@ -106,6 +117,7 @@ func Read(ctx context.Context, api API, o Options) (*Source, error) {
 func (s *Source) merge(part *Source) {
 	s.Unsupported, s.warnings, s.versions = append(s.Unsupported, part.Unsupported...), append(s.warnings, part.warnings...), append(s.versions, part.versions...)
 	maps.Copy(s.settings, part.settings)
+	maps.Copy(s.isDeleted, part.isDeleted)
 	for context, id := range part.lastIDs {
 		s.lastIDs[context] = max(s.lastIDs[context], id)
 	}
@@ -113,7 +125,8 @@ func (s *Source) merge(part *Source) {
 
 // readIDsOnly reads an excluded subject, whose records still have its ids. It may be excluded because it cannot be read.
 func (s *Source) readIDsOnly(ctx context.Context, n subjects.Name) {
-	apart := Source{api: s.api, options: s.options, lastIDs: s.lastIDs, settings: map[subjects.Name]adminapi.SubjectSettings{}}
+	apart := newSource(s.api, s.options)
+	apart.lastIDs = s.lastIDs
 	if err := apart.readSubject(ctx, n); err != nil {
 		s.warnings = append(s.warnings, fmt.Sprintf("the ids of subject %q are unknown, so the cluster may give them to other schemas: %v", n, err))
 	}
@@ -174,11 +187,14 @@ func (s *Source) renamed(n subjects.Name) subjects.Name {
 	return n
 }
 
+func pathOf(n subjects.Name) string { return "/subjects/" + url.PathEscape(n.String()) + "/versions" }
+
+// readSubject leaves out the versions that a former read has found as they are.
 func (s *Source) readSubject(ctx context.Context, n subjects.Name) error {
 	if n.Context != "" && n.Context == s.options.Context {
 		return fmt.Errorf("it has a context %q itself; choose another one for its default context", n.Context)
 	}
-	path := "/subjects/" + url.PathEscape(n.String()) + "/versions"
+	path := pathOf(n)
 	all, _, err := list[uint32](ctx, s.api, path, url.Values{"deleted": {"true"}})
 	if err != nil || len(all) == 0 {
 		return cmp.Or(err, fmt.Errorf("it lists the subject %q, but no version of it; try again, or exclude it", n))
@@ -186,7 +202,10 @@ func (s *Source) readSubject(ctx context.Context, n subjects.Name) error {
 	live, _, err := list[uint32](ctx, s.api, path, url.Values{})
 	for i := 0; i < len(all) && err == nil; i++ {
 		_, isLive := slices.BinarySearch(live, all[i])
-		err = s.readVersion(ctx, path, adminapi.SchemaVersion{Subject: s.renamed(n).String(), Version: all[i], Deleted: !isLive})
+		v := adminapi.SchemaVersion{Subject: s.renamed(n).String(), Version: all[i], Deleted: !isLive}
+		if !s.HasVersion(v) || s.isDeleted[keyOf(v)] != v.Deleted {
+			err = s.readVersion(ctx, path, v)
+		}
 	}
 	if err != nil {
 		return err
@@ -214,6 +233,7 @@ func (s *Source) readVersion(ctx context.Context, path string, v adminapi.Schema
 	s.noteID(subjects.ParseName(v.Subject).Context, v.ID)
 	s.noteUnsupported(v.Subject, describe(v), map[string]any{"ruleSet": got.RuleSet, "metadata": got.Metadata})
 	s.versions = append(s.versions, &adminapi.Schema{SchemaVersion: v, Text: got.Schema, References: got.References})
+	s.isDeleted[keyOf(v)] = v.Deleted
 	return nil
 }
 

@@ -5,7 +5,6 @@ package schemasync
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -16,6 +15,7 @@ import (
 	"galgo/internal/message/payload"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
+	"galgo/internal/metadata/subjects"
 	"galgo/internal/mirror/creator"
 	"galgo/internal/mirror/schemacopy"
 	"galgo/internal/mirror/source"
@@ -32,20 +32,6 @@ type Copier struct {
 	last   *finished
 }
 
-// finished is a copy that stays complete until one of the registries changes.
-type finished struct {
-	changedOp uint64 // of the registry here
-	omissions []adminapi.MirrorOmission
-}
-
-// registry is that of a source.
-type registry interface {
-	read(context.Context) (*schemacopy.Source, error)
-	// isUnchanged compares it with the last read. It is false if a request fails, so that the read which follows reports why.
-	// Unless it is thorough, it notices only new subjects and new schemas.
-	isUnchanged(ctx context.Context, thorough bool) bool
-}
-
 // New does no I/O.
 func New(b *broker.Broker) *Copier { return &Copier{broker: b} }
 
@@ -54,21 +40,50 @@ func (f *Copier) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.Mirro
 	if m.Promoted {
 		return nil, nil
 	}
-	if !dryRun && f.view().Registry().LastID("") < clearOf(0, m.CreatedAt) { // Whether or not schemas follow, records may have the ids of the source.
+	if !dryRun && f.view().Registry().LastID("") < farAbove(0, m.CreatedAt) { // Whether or not schemas follow, records may have the ids of the source.
 		to, err := f.open(ctx, m)
 		if err == nil {
-			err = to.keepClear(ctx, map[string]uint32{"": 0})
+			err = schemacopy.Reserve(ctx, to, map[string]uint32{"": farAbove(0, m.CreatedAt)})
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	return f.follow(ctx, m, f.registryOf(m, &s, c, from), dryRun, true)
+	registry := f.registryOf(m, &s, c, from)
+	if registry == nil {
+		return nil, nil
+	}
+	if dryRun {
+		done, err := f.copy(ctx, m, registry, nil, true)
+		return done.omissions(), err
+	}
+	former := f.last
+	if former != nil && former.isLeftImporting(f.view().Registry()) {
+		f.last = nil
+	}
+	err := f.update(ctx, m, registry)
+	isReadWhole := err == nil && f.last != former && f.last.Source != nil && !f.last.IsAddition
+	if err == nil && !isReadWhole && !registry.isStillTrue(ctx, f.last.reading) {
+		f.last = nil
+		err = f.update(ctx, m, registry)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return f.last.omissions(), nil
 }
 
-// CatchUp is Follow for new subjects and new schemas alone, which takes fewer requests.
+// CatchUp is Follow for new subjects and new schemas alone, which takes fewer requests. It names only what records must wait for.
 func (f *Copier) CatchUp(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, from source.Cluster) ([]adminapi.MirrorOmission, error) {
-	return f.follow(ctx, m, f.registryOf(m, &s, c, from), false, false)
+	registry := f.registryOf(m, &s, c, from)
+	if registry == nil {
+		return nil, nil
+	}
+	err := f.update(ctx, m, registry)
+	if err != nil {
+		return nil, err
+	}
+	return slices.Clone(f.last.blocking), nil
 }
 
 func (f *Copier) view() *metadata.View {
@@ -88,95 +103,84 @@ func (f *Copier) registryOf(m *mirrors.Mirror, s *adminapi.MirrorSettings, c adm
 		return nil
 	case f.from != nil && f.fromOf == address:
 	case s.Registry == "":
-		f.from, f.last = &exportedRegistry{cluster: cluster}, nil
+		f.from, f.last = exportedRegistry{cluster: cluster}, nil
 	default:
-		f.from, f.last = &restRegistry{address: address}, nil
+		f.from, f.last = restRegistry{address: address}, nil
 	}
 	f.fromOf = address
 	return f.from
 }
 
-func (f *Copier) follow(ctx context.Context, m *mirrors.Mirror, from registry, dryRun, thorough bool) ([]adminapi.MirrorOmission, error) {
-	if from == nil {
-		return nil, nil
+// update makes f.last a copy of all that the source has now.
+func (f *Copier) update(ctx context.Context, m *mirrors.Mirror, from registry) error {
+	if f.last != nil && !f.last.advanceTo(f.view().Registry()) {
+		f.last = nil
 	}
-	last := f.last
-	f.last = nil
-	if last == nil || last.changedOp != f.view().Registry().ChangedOp() || !from.isUnchanged(ctx, thorough) {
-		var err error
-		last, err = f.copyAll(ctx, m, from, dryRun)
-		if err != nil {
-			return nil, err
-		}
+	if f.last != nil && from.isUnchanged(ctx, f.last.reading) {
+		return nil
 	}
-	if !dryRun {
-		f.last = last
+	done, err := f.copy(ctx, m, from, f.last, false)
+	if err == nil {
+		f.last = done
 	}
-	return slices.Clone(last.omissions), nil
+	return err
 }
 
-func (f *Copier) copyAll(ctx context.Context, m *mirrors.Mirror, from registry, dryRun bool) (*finished, error) {
+// copy reads and compares only what is newer than a former copy, if it can.
+func (f *Copier) copy(ctx context.Context, m *mirrors.Mirror, from registry, former *finished, dryRun bool) (*finished, error) {
 	to, err := f.open(ctx, m)
 	if err != nil {
 		return nil, err
 	}
-	done := new(finished)
-	all, err := from.read(ctx)
-	if errors.Is(err, source.ErrNoSchemaExport) {
-		reason := fmt.Sprintf("%v; upgrade it, or give --schemas-from URL or --without schemas", err)
-		done.changedOp, done.omissions = to.View().Registry().ChangedOp(), []adminapi.MirrorOmission{{Kind: "schema", Name: "*", Reason: reason, Harmful: true}}
-		return done, nil
+	var before *reading
+	if former != nil && len(former.blocking) == 0 { // Otherwise it lacks older versions.
+		before = former.reading
 	}
+	done := &finished{here: to.View().Registry().Mark()}
+	done.reading, err = from.read(ctx, before)
 	if err != nil {
 		return nil, err
 	}
-	plan, err := done.apply(ctx, all, to, dryRun)
+	if done.Source == nil {
+		done.omitAll(fmt.Sprintf("%v; upgrade it, or give --schemas-from URL or --without schemas", source.ErrNoSchemaExport))
+		return done, nil
+	}
+	plan, compared, err := apply(ctx, done.Source, to, dryRun)
 	if err != nil {
 		return nil, fmt.Errorf("copy the schemas of the source: %w", err)
 	}
-	if all.IsPartial {
-		const reason = "the login may not read every subject, and a record may need any; at the source, run galgo acl add USER read --subject '*', or give --without schemas"
-		done.omissions = append(done.omissions, adminapi.MirrorOmission{Kind: "schema", Name: "*", Reason: reason, Harmful: true})
+	if done.IsAddition { // The older versions were not compared again.
+		done.here, done.others = former.here, slices.Clone(former.others)
+	} else {
+		done.here = compared.Mark()
 	}
-	for _, note := range plan.Conflicts {
-		done.omit(note, "")
-	}
-	for _, note := range all.Unsupported {
-		done.omit(note, ", which galgo does not support; the rest is copied")
-	}
+	done.omitLeftOut(plan)
+	done.DropVersions()
 	return done, nil
 }
 
-func (f *finished) omit(note schemacopy.Note, suffix string) {
-	if note.Undecodable {
-		suffix = "; delete what is in its way here with galgo schema delete, and again with --permanent, or give --without schemas if the copied records need none"
-	}
-	f.omissions = append(f.omissions, adminapi.MirrorOmission{
-		Kind: "schema", Name: cmp.Or(note.Subject, ":.:"), Reason: note.Text + suffix, Misread: note.Undecodable, Harmful: note.Undecodable,
-	})
-}
-
-// apply returns the plan that is left. It compares again after writing, because another node may be doing the same.
-func (f *finished) apply(ctx context.Context, all *schemacopy.Source, to target, dryRun bool) (*schemacopy.Plan, error) {
+// apply returns the plan that is left, and a registry that is not newer. It compares again after writing, because another node may
+// be doing the same.
+func apply(ctx context.Context, from *schemacopy.Source, to target, dryRun bool) (*schemacopy.Plan, *subjects.View, error) {
 	if !dryRun {
-		if err := to.keepClear(ctx, all.LastIDs()); err != nil {
-			return nil, err
+		err := to.reserveIDs(ctx, from)
+		if err != nil {
+			return nil, nil, err
 		}
 	}
 	var failure error
 	for range appliesMax {
 		view, err := to.FreshView(ctx)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		f.changedOp = view.Registry().ChangedOp()
-		plan, err := schemacopy.Compare(ctx, all, to)
+		plan, err := schemacopy.Compare(ctx, from, to)
 		if err != nil || dryRun || !plan.HasChanges() {
-			return plan, err
+			return plan, view.Registry(), err
 		}
 		failure = cmp.Or(plan.Apply(ctx, to), errContended)
 	}
-	return nil, failure
+	return nil, nil, failure
 }
 
 var errContended error = galgo.Errorf(galgo.CodeTransientNotAccepted, "others keep changing the same subjects here; galgo audit shows who")

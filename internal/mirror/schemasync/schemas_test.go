@@ -80,6 +80,7 @@ func (r *rig) add(subject string, version, id int, more string) {
 	r.answers.Store("/subjects/"+subject+"/versions", "[1,2,3"[:2*version]+"]")
 	r.answers.Store(fmt.Sprint("/subjects/", subject, "/versions/", version), fmt.Sprintf(`{"id":%d,"schema":%q%s}`, id, fixed(id), more))
 	r.answers.Store(fmt.Sprint("/schemas/ids/", id), "{}")
+	r.answers.Store(fmt.Sprint("/schemas/ids/", id, "/versions"), fmt.Sprintf(`[{"subject":%q,"version":%d}]`, subject, version))
 }
 
 func (r *rig) follow(dryRun bool) (omitted []string) {
@@ -129,6 +130,94 @@ func TestFollowsCheaply(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.want("s8", 100)
+}
+
+func (r *rig) catchUp(c *Copier) (requests int64, blocking []adminapi.MirrorOmission) {
+	r.Helper()
+	before := r.requests.Load()
+	blocking, err := c.CatchUp(r.Context(), r.mirror, r.settings, login, nil)
+	if err != nil {
+		r.Fatal(err)
+	}
+	return r.requests.Load() - before, blocking
+}
+
+func TestReadsOnlyWhatIsNew(t *testing.T) {
+	r := newRig(t)
+	const count = 50
+	for i := range count {
+		r.add(fmt.Sprint("s", i), 1, 1+i, "")
+	}
+	nodes := []*Copier{r.Copier, New(r.broker)}
+	r.catchUp(nodes[0])
+	r.catchUp(nodes[1])
+	for i, subject := range []string{"s9", "new"} {
+		r.add(subject, 2-i, count+1+i, `,"references":[{"name":"F4","subject":"s3","version":1}]`)
+		for _, node := range nodes {
+			requests, blocking := r.catchUp(node)
+			if requests >= count || len(blocking) > 0 {
+				t.Errorf("one schema in %s takes %d requests, and records wait for %v", subject, requests, blocking)
+			}
+			r.want(subject, uint32(count+1+i))
+		}
+	}
+	before := r.requests.Load()
+	for range 10 {
+		r.follow(false)
+	}
+	if r.requests.Load()-before > 10*(3+idsProbed+sampleMin) {
+		t.Error("it has taken the additions for other changes, and has read all again")
+	}
+
+	r.deleteHere("s7")
+	r.catchUp(r.Copier)
+	r.want("s7", 8)
+}
+
+func (r *rig) deleteHere(subject string) {
+	for _, permanent := range []bool{false, true} {
+		err := r.local.Delete(r.Context(), adminapi.SchemaDeletion{Subject: subject, Permanent: permanent})
+		if err != nil {
+			r.Fatal(err)
+		}
+	}
+}
+
+func TestFindsAnIDThatWasGivenDuringARead(t *testing.T) {
+	r := newRig(t)
+	r.add("a", 1, 1, "")
+	r.add("a", 2, 2, "")
+	r.add("b", 1, 3, "")
+	r.answers.Store("/subjects/a/versions", "[1]")
+	r.catchUp(r.Copier)
+	r.answers.Store("/subjects/a/versions", "[1,2]")
+	r.catchUp(r.Copier)
+	r.want("a", 2)
+}
+
+func TestASubjectThatIsCreatedAgainHoldsUpNoRecord(t *testing.T) {
+	r := newRig(t)
+	r.add("a", 1, 1, "")
+	r.follow(false)
+	r.add("a", 1, 2, "")
+	_, blocking := r.catchUp(r.Copier)
+	for id := range uint32(2) {
+		s := r.node.View().Registry().Resolve(id+1, subjects.ParseName("a"))
+		if s == nil || !strings.Contains(s.Text, fmt.Sprint("F", id+1)) || len(blocking) > 0 {
+			t.Fatalf("the id %d means %+v, and records wait for %v", id+1, s, blocking)
+		}
+	}
+	r.add("b", 1, 3, "")
+	omissions, err := r.Follow(t.Context(), r.mirror, r.settings, login, nil, false)
+	if err != nil || len(omissions) != 1 || !omissions[0].Essential {
+		t.Errorf("the omissions are %+v, %v; want the version that is kept out", omissions, err)
+	}
+	r.deleteHere("a")
+	omitted := r.follow(false)
+	if len(omitted) > 0 {
+		t.Errorf("it still omits %v", omitted)
+	}
+	r.want("a", 2)
 }
 
 func TestLeavesOutConflicts(t *testing.T) {

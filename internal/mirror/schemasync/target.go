@@ -8,32 +8,12 @@ import (
 	"galgo/internal/broker/admin"
 	"galgo/internal/metadata/subjects"
 	"galgo/internal/mirror/creator"
-	"galgo/internal/mirror/schemacopy"
 )
 
 // target implements schemacopy.Target with the admin calls that galgo schema copy makes.
 type target struct {
 	creator.Login
 	createdAt uint64 // of the mirror, in µs
-}
-
-// idsAhead is the least distance between the ids of the source and those that the cluster gives.
-const idsAhead = 1_000_000
-
-// clearOf returns an id that the source does not reach, neither during the move nor unseen before it is lost. It depends on the
-// time, because the source may be a former standby, which gives such ids too.
-func clearOf(last uint32, createdAt uint64) uint32 {
-	ahead := max(subjects.IDsLost(0, createdAt), (last/idsAhead+2)*idsAhead) // It is rounded, or each schema would cost another op.
-	return min(ahead, last+(subjects.NumberMax-min(last, subjects.NumberMax))/2)
-}
-
-// keepClear has the cluster give only ids above those of clearOf.
-func (t target) keepClear(ctx context.Context, lastIDs map[string]uint32) error {
-	reserved := make(map[string]uint32, len(lastIDs))
-	for name, last := range lastIDs {
-		reserved[name] = clearOf(last, t.createdAt)
-	}
-	return schemacopy.Reserve(ctx, t, reserved)
 }
 
 func call[Request, Response any](ctx context.Context, t target, row adminapi.Typed[Request, Response], r Request) (Response, error) {

@@ -7,19 +7,22 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 
-	"galgo/internal/metadata/subjects"
 	"galgo/internal/mirror/schemacopy"
 )
 
 const (
 	// idsProbed is how many ids above the highest are asked for. A failed registration or a permanent deletion leaves one unused.
 	idsProbed = 3
-	// A look repeats at least sampleMin of the requests about single subjects, and looksPerTurn looks repeat them all.
-	sampleMin    = 20
-	looksPerTurn = 60
+	// idsRechecked is how many ids below the highest are asked for, if a read has not met them. They may have been given meanwhile,
+	// in a subject that it had passed.
+	idsRechecked = 64
+	// A sample repeats at least sampleMin of the requests about single subjects, and samplesPerTurn samples repeat them all.
+	sampleMin      = 20
+	samplesPerTurn = 60
 )
 
 // watch records the requests of one read of a registry, and repeats a few to see whether it has changed. Confluent's API has no
@@ -30,6 +33,9 @@ type watch struct {
 	mu             sync.Mutex // for Get
 	always, inTurn []request
 	turn           int
+
+	overtaken bool       // a schema may have been added during the read
+	missed    []schemaID // by the read, although they are below its highest
 }
 
 type request struct {
@@ -60,38 +66,76 @@ func (w *watch) Get(ctx context.Context, path string, query url.Values, into any
 }
 
 // noteRevision precedes the read. The next id of galgo may be far above its last, where no probe would find it.
-func (w *watch) noteRevision(ctx context.Context) {
+func (w *watch) noteRevision(ctx context.Context) (isGalgo bool) {
 	r, _, found, _ := w.ask(ctx, "/galgo-revision", nil)
 	if found {
 		w.always = append(w.always, r)
 	}
+	return found
+}
+
+func (w *watch) exists(ctx context.Context, id schemaID) bool {
+	_, _, found, _ := w.ask(ctx, id.path(), id.query()) // Some registries forbid an unknown id.
+	return found
+}
+
+// complete follows the read, whose former reading may be zero.
+func (w *watch) complete(ctx context.Context, read *schemacopy.Source, former *reading) {
+	var before map[string]uint32
+	if former.Source != nil {
+		before = former.LastIDs()
+	}
+	if read.IsAddition {
+		w.inherit(former.watch)
+	}
+	met := map[schemaID]bool{}
+	for _, v := range read.Versions() {
+		met[idOf(v)] = true
+	}
+	for name, last := range read.LastIDs() {
+		for id := (schemaID{name, max(before[name], last-min(last, idsRechecked)) + 1}); id.number < last; id.number++ {
+			if !met[id] && w.exists(ctx, id) {
+				w.missed = append(w.missed, id)
+			}
+		}
+	}
+	// A higher id that a second read misses too is of a subject that the login may not see.
+	w.overtaken = w.probe(ctx, read.LastIDs()) && !maps.Equal(read.LastIDs(), before) || len(w.missed) > 0
+}
+
+// inherit takes over the requests that the read of an addition has not made again.
+func (w *watch) inherit(former *watch) {
+	repeated := map[string]bool{}
+	for _, r := range w.inTurn {
+		repeated[r.path] = true
+	}
+	dueFirst := slices.Concat(former.inTurn[former.turn:], former.inTurn[:former.turn])
+	w.inTurn = append(slices.DeleteFunc(dueFirst, func(r request) bool { return repeated[r.path] }), w.inTurn...)
 }
 
 // probe adds the requests for the ids that come next in each context, and reports whether one of them exists.
 func (w *watch) probe(ctx context.Context, lastIDs map[string]uint32) (exists bool) {
 	for name, last := range lastIDs {
-		query := url.Values{}
-		if name != "" {
-			query.Set("subject", subjects.Name{Context: name}.String())
-		}
 		for i := range uint32(idsProbed) {
-			r, _, found, _ := w.ask(ctx, fmt.Sprint("/schemas/ids/", last+1+i), query) // Some registries forbid an unknown id.
+			id := schemaID{name, last + 1 + i}
+			r, _, found, _ := w.ask(ctx, id.path(), id.query())
 			w.always, exists = append(w.always, r), exists || found
 		}
 	}
 	return exists
 }
 
-// looksUnchanged is false also if a request fails, so that the read which follows reports why.
-func (w *watch) looksUnchanged(ctx context.Context) bool {
-	sample := append([]request(nil), w.always...)
-	for range min(len(w.inTurn), max(sampleMin, len(w.inTurn)/looksPerTurn+1)) {
+func (w *watch) hasNothingNew(ctx context.Context) bool {
+	return !w.overtaken && w.areRepeated(ctx, w.always)
+}
+
+func (w *watch) isSampleUnchanged(ctx context.Context) bool {
+	var sample []request
+	for range min(len(w.inTurn), max(sampleMin, len(w.inTurn)/samplesPerTurn+1)) {
 		sample, w.turn = append(sample, w.inTurn[w.turn]), (w.turn+1)%len(w.inTurn)
 	}
 	return w.areRepeated(ctx, sample)
 }
-
-func (w *watch) hasNothingNew(ctx context.Context) bool { return w.areRepeated(ctx, w.always) }
 
 func (w *watch) areRepeated(ctx context.Context, requests []request) bool {
 	for _, r := range requests {

@@ -47,8 +47,8 @@ type Cluster interface {
 	Ends(ctx context.Context, of []Partition, op uint64) ([]End, error)
 	// ACLs returns all ACLs, or ErrNoAuthorizer.
 	ACLs(ctx context.Context) ([]ACL, error)
-	// Denials is ACLs for those that deny.
-	Denials(ctx context.Context) ([]ACL, error)
+	// Denials is ACLs for those that deny. A galgo source also identifies their users, and those of some other principals.
+	Denials(ctx context.Context, others []string) ([]ACL, Users, error)
 	// Schemas reads the registry of a galgo source, or returns ErrNoSchemaExport.
 	Schemas(ctx context.Context, r adminapi.SchemaExportRequest) (adminapi.SchemaExport, error)
 	// Fetch reads with read_committed, and returns a result for each position. Earlier positions get the bytes first.
@@ -189,6 +189,9 @@ type ACL struct {
 	Principal, Host, Name                    string
 	Resource, Pattern, Operation, Permission int8
 }
+
+// Users has a number for each principal that is a user. A later user of the same name has another.
+type Users map[string]uint64
 
 // WithoutACL returns the topics that no ACL names.
 func WithoutACL(topics []string, all []ACL) []string {

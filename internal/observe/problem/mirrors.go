@@ -38,7 +38,7 @@ func (l *List) CheckMirrors(mirrors []adminapi.Mirror, now time.Time) {
 		if slices.ContainsFunc(m.Omissions, func(o adminapi.MirrorOmission) bool { return o.Misread }) {
 			add(MirrorMisread, "the records of mirror %q wait, or are decoded wrongly or not at all, because other schemas or read-only subjects here keep theirs out", m.Name)
 		}
-		if slices.ContainsFunc(m.Omissions, func(o adminapi.MirrorOmission) bool { return o.Harmful && !o.Misread }) {
+		if slices.ContainsFunc(m.Omissions, func(o adminapi.MirrorOmission) bool { return o.Essential && !o.Misread }) {
 			add(MirrorLacking, "the copies of mirror %q lack schemas, denials, protection or the state of a queue", m.Name)
 		}
 		switch {

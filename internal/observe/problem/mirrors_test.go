@@ -26,7 +26,7 @@ func TestProblemsOfMirrors(t *testing.T) {
 		{"mirror_waiting", func(m *mirror) { m.Delays = []string{"private"} }},
 		{"mirror_omits_topics", func(m *mirror) { m.Omissions = []adminapi.MirrorOmission{{Kind: "topic", Name: "private"}} }},
 		{"mirror_lacking", func(m *mirror) {
-			m.Omissions = []adminapi.MirrorOmission{{Kind: "queue", Name: "private", Harmful: true}}
+			m.Omissions = []adminapi.MirrorOmission{{Kind: "queue", Name: "private", Essential: true}}
 		}},
 		{"mirror_schema_conflict", func(m *mirror) {
 			m.Omissions = []adminapi.MirrorOmission{{Kind: "schema", Name: "private", Misread: true}}

@@ -78,6 +78,9 @@ func describeACLs(r *request, q *kmsg.DescribeACLsRequest) kmsg.Response {
 		found, d = filter.bindings(view, entriesMax, isFromMirror(&q.UnknownTags))
 	}
 	response := &kmsg.DescribeACLsResponse{ErrorCode: d.code, ErrorMessage: d.text}
+	if !d.failed() {
+		identifyUsers(view, &q.UnknownTags, &response.UnknownTags, found)
+	}
 	slices.SortStableFunc(found, func(a, b policy.Binding) int {
 		return cmp.Or(policy.CompareACLs(a.ACL, b.ACL), strings.Compare(a.Principal, b.Principal))
 	})

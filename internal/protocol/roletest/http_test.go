@@ -478,6 +478,7 @@ func TestRolesInTheRegistry(t *testing.T) {
 		{pattern: "GET /config/{subject}"},
 		{pattern: "GET /mode"},
 		{pattern: "GET /mode/{subject}"},
+		{pattern: "GET /galgo-additions"},
 		{pattern: "GET /galgo-revision"},
 		{pattern: "GET /contexts"},
 		{pattern: "GET /v1/metadata/id"},

@@ -91,6 +91,7 @@ func TestRegistryVersions(t *testing.T) {
 		{"GET /schemas/ids/3", "", 40403, ""},
 		{"GET /schemas/types", "", 200, "PROTOBUF"},
 		{"GET /galgo-revision", "", 200, ""},
+		{"GET /galgo-additions", "", 200, ""},
 		{"GET" + s + "/versions/-1/schema", "", 200, orderNote},
 		{"GET" + s + "/versions/3", "", 40402, ""},
 		{"GET" + s + "/versions?deletedOnly=true", "", 200, "[]"},

@@ -40,6 +40,7 @@ var reads = map[string]handler{
 	"GET /mode":             getMode,
 	"GET /mode/{subject}":   getMode,
 	"GET /galgo-revision":   getRevision,
+	"GET /galgo-additions":  getAdditions,
 	"GET /contexts":         listContexts,
 
 	"GET /v1/metadata/id":      getClusterID,

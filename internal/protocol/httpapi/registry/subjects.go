@@ -124,6 +124,28 @@ func getRevision(r *request) (any, error) {
 	return r.caller.Table().ChangedOp(), err
 }
 
+// getAdditions tells a mirror which subjects have new versions since a mark, if that is all that has changed.
+func getAdditions(r *request) (any, error) {
+	err := r.caller.Refresh()
+	if err != nil {
+		return nil, err
+	}
+	told := object{"mark": r.caller.Mark(), "is_partial": !r.caller.MayReadAll()}
+	added, ok := r.caller.AddedSince(r.since)
+	if !ok {
+		return told, nil
+	}
+	names := []string{}
+	for v := range added {
+		_, refusal := r.caller.Version(v.Name, v.Number, subjects.WithDeleted)
+		if refusal == nil {
+			names = append(names, v.Name.String())
+		}
+	}
+	told["subjects"] = slices.Compact(names)
+	return told, nil
+}
+
 // deleteContext has nothing to do, because a context is listed only while it has subjects.
 func deleteContext(r *request) (any, error) {
 	if err := r.caller.Refresh(); err != nil {

@@ -61,7 +61,7 @@ type query struct {
 	normalize, verbose, fetchMaxID, defaultToGlobal     bool
 	permanent, force, recursive                         bool
 
-	format, referenceFormat               string
+	format, referenceFormat, since        string
 	subject, subjectPrefix, contextPrefix string
 	hasSubjectPrefix                      bool
 	page                                  page
@@ -78,6 +78,7 @@ func (q *query) parse(raw string) error {
 		"normalize": &q.normalize, "verbose": &q.verbose, "fetchMaxId": &q.fetchMaxID, "defaultToGlobal": &q.defaultToGlobal,
 		"permanent": &q.permanent, "force": &q.force, "recursive": &q.recursive, "format": &q.format, "referenceFormat": &q.referenceFormat,
 		"subject": &q.subject, "subjectPrefix": &q.subjectPrefix, "contextPrefix": &q.contextPrefix, "offset": &q.page.offset, "limit": &q.page.limit,
+		"since":        &q.since,
 		"deleted_only": &q.deletedOnly, "reference_format": &q.referenceFormat, // as Confluent's client for Python spells them
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
