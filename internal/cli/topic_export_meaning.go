@@ -19,14 +19,20 @@ import (
 
 // An export names what gives its messages their meaning and their protection, and an import refuses a topic that lacks it.
 
-var carriedParts = []string{client.MirrorSchemas, client.MirrorDenials, client.MirrorProtected}
-
 // exportedProtection is a part of the first line of an export.
 type exportedProtection struct {
 	Protected bool `json:"protected,omitempty"`
-	// Denied has the principals that are denied reads. DeniedHidden means that there may be some, but the user may not list ACLs.
+	// Denied has the principals that are denied reads, with atHost if only there. DeniedHidden means that there may be some, but the user may not list ACLs.
 	Denied       []string `json:"denied_readers,omitempty"`
 	DeniedHidden bool     `json:"denied_readers_hidden,omitempty"`
+}
+
+const atHost = " at the host "
+
+// denies reports whether an entry of Denied holds here too.
+func (p *exportedProtection) denies(entry string) bool {
+	principal, _, _ := strings.Cut(entry, atHost)
+	return slices.Contains(p.Denied, entry) || slices.Contains(p.Denied, principal)
 }
 
 // exportedSchema says what an id in the keys or the values means. One that the user may not read has no subject and no sum.
@@ -75,9 +81,14 @@ func (t *topicMeaning) protection(ctx context.Context) (p exportedProtection, _ 
 		return p, nil
 	}
 	for _, a := range acls {
-		deniesReads := a.Deny && a.Resource == "topic" && (strings.EqualFold(a.Operation, "read") || strings.EqualFold(a.Operation, "all"))
-		if deniesReads && (policy.ACL{Name: a.Name, Prefixed: a.Prefixed}).Matches(t.name) {
+		resource, _ := policy.ParseACLResource(a.Resource) // An unknown one denies no read.
+		operation, _ := policy.ParseACLOperation(a.Operation)
+		switch acl := (policy.ACL{Resource: resource, Operation: operation, Name: a.Name, Prefixed: a.Prefixed, Deny: a.Deny}); {
+		case !acl.DeniesReadsOf(t.name):
+		case a.Host == "":
 			p.Denied = append(p.Denied, a.Principal)
+		default:
+			p.Denied = append(p.Denied, a.Principal+atHost+a.Host)
 		}
 	}
 	slices.Sort(p.Denied)
@@ -151,7 +162,7 @@ func (m *importer) checkProtection(ctx context.Context, want exportedProtection)
 	}
 	has, err := m.meaning.protection(ctx)
 	topic := shellWord(m.meaning.name)
-	lacking := slices.DeleteFunc(slices.Clone(want.Denied), func(principal string) bool { return slices.Contains(has.Denied, principal) })
+	lacking := slices.DeleteFunc(slices.Clone(want.Denied), has.denies)
 	switch {
 	case err != nil:
 		return err

@@ -12,6 +12,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/cli/escape"
 	"galgo/internal/cli/human"
 	"galgo/internal/message/input"
@@ -63,7 +64,7 @@ func (f *importFlags) run(ctx context.Context, e *env, args []string) error {
 		return usagef("--resume with --append needs the --from-offsets that the first run has printed: they are the only record of where that run began")
 	case f.from != nil && !f.resume:
 		return usagef("--from-offsets needs --resume")
-	case slices.ContainsFunc(f.without, func(part string) bool { return !slices.Contains(carriedParts, part) }):
+	case slices.ContainsFunc(f.without, func(part string) bool { return !slices.Contains(adminapi.MirrorParts, part) }):
 		return usagef("--without %s: want schemas, denials or protected", strings.Join(f.without, ","))
 	case f.byKey && f.partition >= 0:
 		return usagef("--by-key and --partition exclude each other")

@@ -196,6 +196,8 @@ func TestAnImportNeedsTheMeaningAndTheProtectionOfItsExport(t *testing.T) {
 	there.pipe(export, "topic import s to", ExitError, "--set protected=true")
 	there.must("topic update s.to --set protected=true")
 	there.pipe(export, "topic import s to", ExitError, "User:intern may not read the exported topic")
+	there.must("acl add intern read --topic s.to --deny --host 192.0.2.1")
+	there.pipe(export, "topic import s to", ExitError, "User:intern may not read the exported topic")
 	there.must("acl add intern read --topic s.to --deny")
 	there.pipe(export, "topic import s to", ExitOK, "")
 
