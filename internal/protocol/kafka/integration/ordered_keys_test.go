@@ -322,6 +322,16 @@ func TestNoSeekRunsJobsAgainWhoseKeysHaveMoved(t *testing.T) {
 	k.ok(err)
 }
 
+func TestASeekRunsJobsFromBeforeTheQueueAgain(t *testing.T) {
+	t.Parallel()
+	k := newKeyedTopic(t)
+	k.is(k.sendKeys(galgo.KeyHashKafka), "0")
+	k.is(k.sendKeys(galgo.KeyHashLibrdkafka), "0")
+	k.ordered().finish(2 * keyedKeys)
+	_, err := k.queue().Seek(t.Context(), client.QueueSeek{To: client.Beginning()})
+	k.ok(err)
+}
+
 func TestDeletedQueueEndsTheCheckOfKeys(t *testing.T) {
 	t.Parallel()
 	k := newKeyedTopic(t).ordered()
