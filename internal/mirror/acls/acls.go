@@ -104,6 +104,13 @@ func (f *Copier) copy(ctx context.Context, c *copying, m *mirrors.Mirror, s *adm
 		return nil, err
 	}
 	first := c.plan(f.backend.View())
+	err = c.findOrphans(ctx, f.backend.View(), from, first.oldDenies)
+	if err != nil {
+		return nil, err
+	}
+	if len(c.orphans) > 0 {
+		first = c.plan(f.backend.View())
+	}
 	if c.onlyDenials && first.isEmpty() { // That is the usual case, in which the records need not wait for a quorum.
 		return first.omissions, nil
 	}
@@ -137,6 +144,7 @@ type copying struct {
 	// followsUsers keeps the denials of a user that has left the source; see users.go.
 	followsUsers bool
 	born         source.Users
+	orphans      []string // see copies.go
 	// removable has the claims from before the source was read, ascending. A later one may be of an ACL that is newer than the reading.
 	removable []mirrors.ACLSum
 	entries   []entry
@@ -202,6 +210,9 @@ func (c *copying) plan(view *metadata.View) (p plan) {
 		case b.Deny && c.mustStay(view, b):
 			delete(old, sum)
 			p.omissions = append(p.omissions, keptDenial(b))
+		case c.orphanUnder(b) != "":
+			delete(old, sum)
+			p.omissions = append(p.omissions, keptForOrphan(b, c.orphanUnder(b)))
 		case b.Deny:
 			p.oldDenies = append(p.oldDenies, b)
 		default:

@@ -42,6 +42,14 @@ func (l listed) Denials(ctx context.Context, _ []string) ([]source.ACL, source.U
 	return slices.DeleteFunc(all, func(a source.ACL) bool { return a.Permission != deny }), l.users, err
 }
 
+// Describe has every topic that is asked for.
+func (listed) Describe(_ context.Context, known []string) (d source.Description, _ error) {
+	for _, name := range known {
+		d.Topics = append(d.Topics, source.Topic{Name: name})
+	}
+	return d, nil
+}
+
 // parse takes ann+t to allow reads of a topic, and ann-t to deny them. t. is a prefix, and t-value a subject.
 func parse(word string) source.ACL {
 	at := strings.IndexAny(word, "+-")
