@@ -118,7 +118,7 @@ func explainStop(mirror, topic string, s *mirrors.Stop) string {
 	cause, advice := "", again+keep
 	switch s.Reason {
 	case mirrors.Deleted:
-		cause, advice = "the source has deleted the topic", "delete it here too, or "+keep
+		cause, advice = "the source has deleted or renamed the topic", "delete it here too, or "+keep
 	case mirrors.Recreated:
 		cause = "the source has created the topic again, or has removed partitions"
 	case mirrors.Truncated:

@@ -3,6 +3,7 @@ package kafkasource_test
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -256,6 +257,80 @@ func TestAUserThatLeavesTheSourceGainsNoRightAtTheStandby(t *testing.T) {
 	s.check(s.admin.PromoteMirror(ctx, client.PromoteRequest{MirrorTopics: client.MirrorTopics{Name: "m"}, DryRun: true}))
 	s.check(s.admin.RemoveACLs(ctx, denial("deleted")))
 	s.await("the end of the report", func() bool { return len(s.status().Omissions) == 0 })
+}
+
+func TestACopyKeepsItsDenialWhenItsOriginalGoes(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	s, ctx := newStandby(t, kafkatest.Start(t)), t.Context()
+	var denials []client.ACL
+	for _, topic := range []string{"deleted", "recreated", "renamed", "opened"} {
+		s.from.Topic(topic, 1)
+		denials = append(denials, client.ACL{Principal: "User:eve", Resource: "topic", Name: topic, Operation: "read", Deny: true})
+	}
+	denied := func() string {
+		all, err := s.admin.ACLs(ctx, "User:eve")
+		s.check(all, err)
+		var topics []string
+		for _, a := range all {
+			topics = append(topics, a.Name)
+		}
+		slices.Sort(topics)
+		return strings.Join(topics, " ")
+	}
+	s.check(s.there.Admin().AddACLs(ctx, denials...))
+	s.check(s.admin.CreateMirror(ctx, s.request))
+	s.awaitPoint()
+	s.from.Do("DELETE /v1/topics/deleted", "").Want(204)
+	s.from.Do("DELETE /v1/topics/recreated", "").Want(204)
+	s.from.Topic("recreated", 1)
+	s.from.Do("PUT /streams/kafka/topics/renamed", `{"name":"other"}`).Want(204)
+	s.check(s.there.Admin().RemoveACLs(ctx, denials...))
+	s.await("the withdrawal", func() bool { return !strings.Contains(denied(), "opened") })
+	s.await("the report", func() bool { return strings.Contains(fmt.Sprint(s.status().Omissions), "no longer follows") })
+	if got := denied(); got != "deleted recreated renamed" {
+		t.Errorf("the denials of %q are left", got)
+	}
+}
+
+func TestAStandbyPutsAsideTheSchemasThatItsSourceHasDeletedPermanently(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	s, ctx := newStandby(t, kafkatest.Start(t)), t.Context()
+	s.from.Topic("payments", 1)
+	there, here := s.there.Admin().Schemas(), s.admin.Schemas()
+	erase := func(version uint32) {
+		s.check(there.Delete(ctx, client.SchemaDeletion{Subject: "payments-value", Version: version}))
+		s.check(there.Delete(ctx, client.SchemaDeletion{Subject: "payments-value", Version: version, Permanent: true}))
+	}
+	awaitVersions := func(want ...uint32) {
+		s.await(fmt.Sprint("the versions with the ids ", want), func() bool {
+			all, _ := here.Versions(ctx, "payments-value")
+			return slices.EqualFunc(all, want, func(v client.SchemaVersion, id uint32) bool { return v.ID == id && !v.Deleted })
+		})
+	}
+	ids := []uint32{s.register(s.there, "a"), s.register(s.there, "b")}
+	s.check(s.admin.CreateMirror(ctx, s.request))
+	s.awaitPoint()
+	erase(2)
+	awaitVersions(ids[0])
+
+	erase(0)
+	ids = append(ids, s.register(s.there, "c"), s.register(s.there, "d"))
+	s.from.Kafka().ProduceSync(ctx, &kgo.Record{Topic: "payments"}) // It has the new ids copied first.
+	awaitVersions(ids[2:]...)
+	s.await("a healthy mirror", func() bool { return len(s.status().Omissions) == 0 })
+	s.awaitPoint()
+	s.takeOver()
+	for i, id := range ids {
+		found, err := here.OfRecord(ctx, client.RecordSchemaRequest{Topic: "payments", ID: id})
+		if err != nil || found.Schema == nil || !strings.Contains(found.Schema.Text, fmt.Sprintf(`"name":"%c"`, 'a'+i)) {
+			t.Errorf("the id %d means %+v, %v", id, found.Schema, err)
+		}
+	}
+	if id := s.register(s.here, "d"); id != ids[3] {
+		t.Errorf("the latest schema of the source has the id %d here, and %d there", id, ids[3])
+	}
 }
 
 func TestAMirrorNeedsEachSchemaThatItsRecordsMayHave(t *testing.T) {

@@ -244,11 +244,18 @@ func (p *planner) lacksReference(v *adminapi.Schema) bool {
 	return slices.ContainsFunc(v.References, func(r adminapi.SchemaReference) bool { return !p.usable[p.referred(v, r)] })
 }
 
-// addStandIn reports whether the id of a version gets its meaning without that version. As in a restore, the stand-in has the id as
-// its number, and is deleted softly. In another context than the default one, a reader finds an id only by the subject itself.
-func (p *planner) addStandIn(v *adminapi.Schema) bool {
-	standIn, n := *v, subjects.ParseName(v.Subject)
+// StandInOf returns the version that gives an id its meaning in place of another. As in a restore, it has the id as its number, and is
+// to be deleted softly.
+func StandInOf(v *adminapi.Schema) *adminapi.Schema {
+	standIn := *v
 	standIn.Subject, standIn.Version = v.Subject+subjects.StandInSuffix, v.ID
+	return &standIn
+}
+
+// addStandIn reports whether the id of a version gets its meaning without that version. In another context than the default one, a
+// reader finds an id only by the subject itself.
+func (p *planner) addStandIn(v *adminapi.Schema) bool {
+	standIn, n := StandInOf(v), subjects.ParseName(v.Subject)
 	key := keyOf(standIn.SchemaVersion)
 	has, exists := p.existing[key]
 	switch {
@@ -258,10 +265,10 @@ func (p *planner) addStandIn(v *adminapi.Schema) bool {
 		return false
 	}
 	if !exists {
-		p.existing[key], p.Add = standIn.SchemaVersion, append(p.Add, &standIn)
+		p.existing[key], p.Add = standIn.SchemaVersion, append(p.Add, standIn)
 	}
 	if !has.Deleted && !slices.ContainsFunc(p.Delete, func(d *adminapi.Schema) bool { return keyOf(d.SchemaVersion) == key }) {
-		p.Delete = append(p.Delete, &standIn)
+		p.Delete = append(p.Delete, standIn)
 	}
 	return true
 }

@@ -15,6 +15,7 @@ type finished struct {
 	here subjects.Mark // of the cluster's registry
 	// Records must wait for the blocking omissions.
 	blocking, others []adminapi.MirrorOmission
+	awaitsWithdrawal bool // it was not made by Follow, and has left versions for that
 }
 
 // advanceTo returns false if the cluster's registry has changed so that all must be compared again. New versions do not matter,
@@ -68,7 +69,9 @@ func (f *finished) omit(note schemacopy.Note, suffix string) {
 	o := adminapi.MirrorOmission{
 		Kind: "schema", Name: cmp.Or(note.Subject, ":.:"), Misread: note.Undecodable, Essential: note.Undecodable || note.HasStandIn,
 	}
-	if o.Essential {
+	if note.HasStandIn {
+		suffix = "; its records are decoded all the same. If its producers cannot register it, delete the subject here, but not permanently"
+	} else if o.Essential {
 		suffix = "; delete what is in its way here with galgo schema delete, and again with --permanent, or give --without schemas if the copied records need none"
 	}
 	o.Reason = note.Text + suffix

@@ -54,18 +54,18 @@ func (f *Copier) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.Mirro
 		return nil, nil
 	}
 	if dryRun {
-		done, err := f.copy(ctx, m, registry, nil, true)
+		done, err := f.copy(ctx, m, registry, nil, comparing)
 		return done.omissions(), err
 	}
 	former := f.last
-	if former != nil && former.isLeftImporting(f.view().Registry()) {
+	if former != nil && (former.awaitsWithdrawal || former.isLeftImporting(f.view().Registry())) {
 		f.last = nil
 	}
-	err := f.update(ctx, m, registry)
+	err := f.update(ctx, m, registry, following)
 	isReadWhole := err == nil && f.last != former && f.last.Source != nil && !f.last.IsAddition
 	if err == nil && !isReadWhole && !registry.isStillTrue(ctx, f.last.reading) {
 		f.last = nil
-		err = f.update(ctx, m, registry)
+		err = f.update(ctx, m, registry, following)
 	}
 	if err != nil {
 		return nil, err
@@ -79,7 +79,7 @@ func (f *Copier) CatchUp(ctx context.Context, m *mirrors.Mirror, s adminapi.Mirr
 	if registry == nil {
 		return nil, nil
 	}
-	err := f.update(ctx, m, registry)
+	err := f.update(ctx, m, registry, adding)
 	if err != nil {
 		return nil, err
 	}
@@ -111,15 +111,26 @@ func (f *Copier) registryOf(m *mirrors.Mirror, s *adminapi.MirrorSettings, c adm
 	return f.from
 }
 
+// mode says what a copy may change.
+type mode uint8
+
+const (
+	comparing mode = iota // nothing
+	adding                // all but what following does
+	// following also withdraws versions. Only one node does that, because a second would delete by its number the version that the
+	// first has put in place of the old one.
+	following
+)
+
 // update makes f.last a copy of all that the source has now.
-func (f *Copier) update(ctx context.Context, m *mirrors.Mirror, from registry) error {
+func (f *Copier) update(ctx context.Context, m *mirrors.Mirror, from registry, how mode) error {
 	if f.last != nil && !f.last.advanceTo(f.view().Registry()) {
 		f.last = nil
 	}
 	if f.last != nil && from.isUnchanged(ctx, f.last.reading) {
 		return nil
 	}
-	done, err := f.copy(ctx, m, from, f.last, false)
+	done, err := f.copy(ctx, m, from, f.last, how)
 	if err == nil {
 		f.last = done
 	}
@@ -127,7 +138,7 @@ func (f *Copier) update(ctx context.Context, m *mirrors.Mirror, from registry) e
 }
 
 // copy reads and compares only what is newer than a former copy, if it can.
-func (f *Copier) copy(ctx context.Context, m *mirrors.Mirror, from registry, former *finished, dryRun bool) (*finished, error) {
+func (f *Copier) copy(ctx context.Context, m *mirrors.Mirror, from registry, former *finished, how mode) (*finished, error) {
 	to, err := f.open(ctx, m)
 	if err != nil {
 		return nil, err
@@ -136,7 +147,8 @@ func (f *Copier) copy(ctx context.Context, m *mirrors.Mirror, from registry, for
 	if former != nil && len(former.blocking) == 0 { // Otherwise it lacks older versions.
 		before = former.reading
 	}
-	done := &finished{here: to.View().Registry().Mark()}
+	older := to.View()
+	done := &finished{here: older.Registry().Mark()}
 	done.reading, err = from.read(ctx, before)
 	if err != nil {
 		return nil, err
@@ -145,12 +157,20 @@ func (f *Copier) copy(ctx context.Context, m *mirrors.Mirror, from registry, for
 		done.omitAll(fmt.Sprintf("%v; upgrade it, or give --schemas-from URL or --without schemas", source.ErrNoSchemaExport))
 		return done, nil
 	}
-	plan, compared, err := apply(ctx, done.Source, to, dryRun)
+	withdrawn := findWithdrawn(older, m, done.Source)
+	done.awaitsWithdrawal = how == adding && len(withdrawn) > 0
+	if how == following {
+		err = to.withdraw(ctx, withdrawn)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("put aside the schemas that the source has deleted permanently: %w", err)
+	}
+	plan, compared, err := apply(ctx, done.Source, to, how == comparing)
 	if err != nil {
 		return nil, fmt.Errorf("copy the schemas of the source: %w", err)
 	}
 	if done.IsAddition { // The older versions were not compared again.
-		done.here, done.others = former.here, slices.Clone(former.others)
+		done.here, done.others, done.awaitsWithdrawal = former.here, slices.Clone(former.others), former.awaitsWithdrawal
 	} else {
 		done.here = compared.Mark()
 	}
