@@ -29,7 +29,7 @@ var (
 )
 
 // Fetch implements source.Cluster. It takes one request, unless a leader is new, something is wrong, or the source is older
-// than Kafka 3.1.
+// than Kafka 3.1. Records of galgo take a second one.
 func (c *cluster) Fetch(ctx context.Context, req source.FetchRequest) ([]source.Fetched, error) {
 	b, err := c.brokerWithID(ctx, req.Broker)
 	if err != nil {
@@ -60,6 +60,10 @@ func (c *cluster) Fetch(ctx context.Context, req source.FetchRequest) ([]source.
 		}
 		m.confirm(named)
 	}
+	err = c.confirmNames(ctx, b, where(parts, func(p *part) bool { return p.err == nil && p.LeaderEpoch < 0 && len(p.fetched.Records) > 0 }))
+	if err != nil {
+		return nil, err
+	}
 	results := make([]source.Fetched, len(parts))
 	for i, p := range parts {
 		if results[i].Err = p.err; p.err == nil {
@@ -67,6 +71,22 @@ func (c *cluster) Fetch(ctx context.Context, req source.FetchRequest) ([]source.
 		}
 	}
 	return results, nil
+}
+
+// confirmNames fails the parts whose topic galgo has renamed. It keeps its id, but its later records are under the denials of the
+// new name, and so must not reach the old copy.
+func (c *cluster) confirmNames(ctx context.Context, b broker, parts []*part) error {
+	if len(parts) == 0 {
+		return nil
+	}
+	m, err := c.metadataFrom(ctx, b, topicsOf(parts))
+	if err != nil {
+		return err
+	}
+	for _, p := range parts {
+		_, p.err = m.leader(p.Partition)
+	}
+	return nil
 }
 
 func fetchRequest(req source.FetchRequest, parts []*part) *kmsg.FetchRequest {

@@ -285,12 +285,14 @@ func TestACopyKeepsItsDenialWhenItsOriginalGoes(t *testing.T) {
 	s.from.Do("DELETE /v1/topics/recreated", "").Want(204)
 	s.from.Topic("recreated", 1)
 	s.from.Do("PUT /streams/kafka/topics/renamed", `{"name":"other"}`).Want(204)
+	s.check(s.from.Kafka().ProduceSync(ctx, &kgo.Record{Topic: "other"}).First())
 	s.check(s.there.Admin().RemoveACLs(ctx, denials...))
 	s.await("the withdrawal", func() bool { return !strings.Contains(denied(), "opened") })
 	s.await("the report", func() bool { return strings.Contains(fmt.Sprint(s.status().Omissions), "no longer follows") })
 	if got := denied(); got != "deleted recreated renamed" {
 		t.Errorf("the denials of %q are left", got)
 	}
+	s.to.Do("GET /v1/topics/renamed", "").Want(200, `"end_offset":0`) // The record is under the rights of the new name.
 }
 
 func TestAStandbyPutsAsideTheSchemasThatItsSourceHasDeletedPermanently(t *testing.T) {
