@@ -91,18 +91,23 @@ func (p *prometheus) awaitCalm(nodes int) {
 	})
 }
 
+// watch gives each node an address for its metrics, and starts a Prometheus that scrapes them.
+func (f fleet) watch(t *testing.T) *prometheus {
+	var targets []string
+	for _, s := range f {
+		targets = append(targets, freeAddress(t))
+		s.env = append(s.env, "GALGO_ADMIN_ADDRESS="+targets[len(targets)-1])
+	}
+	return startPrometheus(t, targets)
+}
+
 func TestAlertsOfARealCluster(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	store := filepath.Join(t.TempDir(), "store")
 	check(t, os.Mkdir(store, 0o700))
 	f := newFleet(t, 3, "GALGO_STORE_URL=file://"+store, "GALGO_BACKUP_INTERVAL=10s")
-	var targets []string
-	for _, s := range f {
-		targets = append(targets, freeAddress(t))
-		s.env = append(s.env, "GALGO_ADMIN_ADDRESS="+targets[len(targets)-1])
-	}
-	p := startPrometheus(t, targets)
+	p := f.watch(t)
 	f.start()
 	p.awaitCalm(3)
 
@@ -138,4 +143,57 @@ func TestAlertsOfARealCluster(t *testing.T) {
 	// These rules look back for 5 and 15 minutes, and so still see the outage.
 	p.ignored += "|GalgoRequestsFail|GalgoFrequentElections"
 	p.awaitCalm(3)
+}
+
+// A node whose disk is full declines messages, and so falls behind the others.
+func TestAlertsOfAFullDisk(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	f, disk := newFleet(t, 3), newFilesystem(t, "ext4", 200<<20)
+	disk.host(f[2])
+	p := f.watch(t)
+	f.start()
+	c := f.dial(0)
+	createTopic(t, c, 1)
+	p.awaitCalm(3)
+
+	until(t, "the rules match the full node", func() bool {
+		disk.fill()
+		sendBulk(t.Context(), c, 5)
+		return len(p.query(`ALERTS{alertname=~"GalgoDiskFull|GalgoReplicaBehind|GalgoUnderReplicated"}`, "alertname")) == 3
+	})
+	full := p.query(`ALERTS{alertname="GalgoDiskFull"}`, "instance")
+	if len(full) != 1 {
+		t.Errorf("the disk of one node is full, and the alert names %v", full)
+	}
+
+	disk.freeSpace()
+	p.ignored += "|GalgoRequestsFail|GalgoCheckpointsFail|GalgoFrequentElections|GalgoLogRecordsDropped" // They look back for minutes.
+	p.awaitCalm(3)
+}
+
+func TestAlertsOfCorruption(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	f := newFleet(t, 3, "GALGO_DATA_MAINTENANCE_SCRUB_INTERVAL=2s")
+	p := f.watch(t)
+	f.start()
+	createTopic(t, f.dial(0), 1)
+	f.sendMarked(t, 0, 10)
+	p.awaitCalm(3)
+	corrupt := func(nodes fleet, message int) {
+		for _, s := range nodes {
+			s.stop()
+			s.corruptNewest("groups/*/*.log", markedPayload(message), func(content []byte, at int) { content[at] ^= 1 })
+		}
+		nodes.start()
+	}
+
+	corrupt(f[:1], 2)
+	p.await("GalgoDamageMended")
+	p.ignored += "|GalgoDamageMended|GalgoFrequentElections"
+	p.awaitCalm(3)
+
+	corrupt(f, 5) // No node has a copy of it then.
+	p.await("GalgoDamageNotMended")
 }
