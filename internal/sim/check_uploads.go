@@ -391,6 +391,9 @@ func (r *checkedTier) removes(file string) {
 	if status.Saved < s.op && (!r.n.wasFull || slices.ContainsFunc(w.model.group(vsr.GroupID(name.Group)).sends, isInLog)) {
 		w.fail("evict", "%v removes %s with a checkpoint at op %d, before the upload of op %d", r.n, file, status.Saved, s.op)
 	}
+	if status.Saved < s.op {
+		w.cover.TierAbandoned++
+	}
 	if _, err := w.tier.uploads.read(s.upload); err != nil {
 		w.fail("evict", "%v removes %s: %v", r.n, file, err)
 	}

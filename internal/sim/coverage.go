@@ -107,6 +107,7 @@ type Coverage struct {
 
 	TierUploaded, TierCopied, TierAdopted, TierBorrowed          int // segments; the last: adopted from another series
 	TierEvicted, TierEvictedEarly, TierRecalled, TierDamaged     int // files
+	TierAbandoned                                                int // files that were removed before the checkpoint of their eviction, for which there was no room
 	TierLatePurged, TierLateDropped, TierLateRewritten           int // uploads whose segment was gone before their op
 	TierLateDeposed, TierLateRepeated                            int // whose node no longer led; whose segment had got another
 	TierPowerBefore, TierPowerAfter, TierPowerInRecall           int // before the checkpoint of an eviction; after the removal
