@@ -58,7 +58,12 @@ func newMemoryGroup(t *testing.T, limit int) string {
 // limitMemory has a server run with default sizes, alone in a control group.
 func (s *server) limitMemory(t *testing.T, program string, limit int) {
 	// The shell joins the group first, as the server reads its limit at the start.
-	script := fmt.Sprintf("#!/bin/sh\necho $$ > '%s/cgroup.procs' && exec '%s' \"$@\"\n", newMemoryGroup(t, limit), program)
+	s.runAfter(t, fmt.Sprintf("echo $$ > '%s/cgroup.procs'", newMemoryGroup(t, limit)), program)
+}
+
+// runAfter has a server run with default sizes, from a shell that has run a command.
+func (s *server) runAfter(t *testing.T, command, program string) {
+	script := fmt.Sprintf("#!/bin/sh\n%s && exec '%s' \"$@\"\n", command, program)
 	s.binary, s.unset = filepath.Join(t.TempDir(), "galgo"), "GALGO_WAL_"
 	check(t, os.WriteFile(s.binary, []byte(script), 0o700))
 	t.Cleanup(func() { // before the group is removed

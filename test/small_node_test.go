@@ -17,20 +17,70 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testutil/subprocess"
 	"galgo/internal/testutil/testenv"
 )
+
+// smallNodes have their default sizes, and take large requests over HTTP too.
+type smallNodes struct {
+	*release
+	memory int // bytes that each node counts as its own
+	http   []string
+	token  string // see httpToken
+}
+
+func newSmallNodes(t *testing.T, size int) *smallNodes {
+	r := &smallNodes{release: newRelease(t, size)}
+	env := []string{"GALGO_SYSTEM_SHARDS=1", "GALGO_KAFKA_ANONYMOUS_USER=iggy", "GALGO_HTTP_ENABLED=true", "GALGO_HTTP_MAX_REQUEST_SIZE=64MiB"}
+	for i := range size {
+		r.http = append(r.http, freeAddress(t))
+		if size > 1 {
+			env = append(env, subprocess.MemberSetting(i, "PORTS_HTTP")+portOf(r.http[i]))
+		}
+	}
+	for i, s := range r.fleet {
+		s.env, s.unset = append(append(s.env, env...), "GALGO_HTTP_ADDRESS="+r.http[i]), "GALGO_WAL_"
+	}
+	return r
+}
+
+func (r *smallNodes) mustAllRun() {
+	r.t.Helper()
+	for _, s := range r.fleet {
+		if s.cmd != nil {
+			s.mustRun()
+		}
+	}
+}
 
 // Nodes with little memory live through loads that are far larger than it, and start again.
 func TestLoadsInLittleMemory(t *testing.T) {
 	testenv.Long(t)
-	loads := map[string]func(*release){"queue": func(r *release) { growQueue(r, 2) }, "readers": readSlowly, "producers": produceInAllSizes}
-	for _, c := range []struct{ nodes, mebibytes int }{{1, 256}, {1, 512}, {3, 256}, {3, 512}} {
+	loads := map[string]func(*smallNodes){
+		"queue":      func(r *smallNodes) { growQueue(r.release, 2) },
+		"readers":    func(r *smallNodes) { readSlowly(r.release) },
+		"producers":  func(r *smallNodes) { produceInAllSizes(r.release) },
+		"kafka":      exchangeLargeMessages(kafkaClients(kgo.NoCompression()), incompressible),
+		"compressed": exchangeLargeMessages(kafkaClients(kgo.ZstdCompression()), zeros),
+		"iggy":       exchangeLargeMessages(iggyClients, incompressible),
+		"partitions": sendOnceToEach,
+		"http":       exchangeLargeMessages(httpClients, incompressible),
+	}
+	for _, c := range []struct {
+		nodes, mebibytes int
+		by               string
+	}{{1, 256, "cgroup"}, {1, 512, "cgroup"}, {3, 256, "cgroup"}, {3, 512, "cgroup"}, {1, 256, "ulimit"}} {
 		for name, load := range loads {
-			t.Run(fmt.Sprintf("%s/%dx%dMiB", name, c.nodes, c.mebibytes), func(t *testing.T) {
-				r := newRelease(t, c.nodes)
+			t.Run(fmt.Sprintf("%s/%dx%dMiB-%s", name, c.nodes, c.mebibytes, c.by), func(t *testing.T) {
+				r := newSmallNodes(t, c.nodes)
+				r.memory = c.mebibytes << 20
 				for _, s := range r.fleet {
-					s.env = append(s.env, "GALGO_SYSTEM_SHARDS=1", "GALGO_KAFKA_ANONYMOUS_USER=iggy")
-					s.limitMemory(t, shippedBinary(t), c.mebibytes<<20)
+					if c.by == "ulimit" {
+						s.runAfter(t, fmt.Sprint("ulimit -d ", r.memory>>10), shippedBinary(t))
+						r.memory = (r.memory - 64<<20) / 4 * 3
+					} else {
+						s.limitMemory(t, shippedBinary(t), r.memory)
+					}
 				}
 				r.start()
 				defer func() {
@@ -107,6 +157,27 @@ func growQueue(r *release, jobsPerKey int) {
 			}
 			r.check(c.Queue("s.t", "q").Acknowledge(ctx, acks))
 			left -= len(jobs)
+		}
+	}
+}
+
+// sendOnceToEach leaves a large batch at the end of many logs, whose commit a node does not know at its next start.
+func sendOnceToEach(r *smallNodes) {
+	const partitions = 64
+	c := r.dial(0)
+	createTopic(r.t, c, partitions)
+	for p := range uint32(partitions) {
+		_, err := c.SendMessages(r.t.Context(), loadStream, loadTopic, galgo.ToPartition(p), []galgo.Message{{Payload: noise()[:5e6]}})
+		r.check(err)
+	}
+	for _, s := range r.fleet {
+		s.kill()
+	}
+	r.start()
+	for _, s := range r.fleet {
+		at := s.dial()
+		for p := range uint32(partitions) {
+			until(r.t, "the node has the batch", func() bool { r.mustAllRun(); return count(r.t, at, loadStream, loadTopic, p) == 1 })
 		}
 	}
 }

@@ -87,12 +87,15 @@ type Options struct {
 	// PartitionsMax is the limit on all partitions together, which the node enforces. 0: none.
 	PartitionsMax int
 	// ByteBudget limits the memory that the requests, polled messages and long responses of all
-	// connections hold. It must be at least ResponseMax. 0: 512 MiB.
+	// connections hold. One that is larger waits until it is alone. 0: 512 MiB.
 	ByteBudget int64
 	// ShardQueueBytes is the limit that the shards apply to their queues, for the report of limits; 0 if it is unknown.
 	ShardQueueBytes uint64
 	// ResponseMax is the most that one response reserves of the budget, in bytes. 0: 64 MiB.
 	ResponseMax int64
+	// BatchBytes limits the batches of producers, and BatchAdvice ends the refusal of a larger one. 0: ResponseMax.
+	BatchBytes  int
+	BatchAdvice string
 
 	// ReadAheadMax is how many connections may read ahead at a time. 0: half of the CPUs.
 	ReadAheadMax int
@@ -139,7 +142,7 @@ type TopicOptions struct {
 	Partitions      int           // kafka.partitions
 	Retention       time.Duration // kafka.retention
 	PretendReplicas bool          // see config.Kafka
-	RequestMax      int64         // message_bus.max_message_size
+	RequestMax      int64         // Options.BatchBytes
 	Unsynced        bool          // partition.durability is memory
 	KeepUnread      bool          // data_maintenance.messages.keep_unread
 }
@@ -167,6 +170,7 @@ func (o Options) withDefaults() Options {
 	o.Connections = cmp.Or(o.Connections, DefaultConnections)
 	o.ByteBudget = cmp.Or(o.ByteBudget, DefaultByteBudget)
 	o.ResponseMax = cmp.Or(o.ResponseMax, DefaultResponseMax)
+	o.BatchBytes = cmp.Or(o.BatchBytes, int(o.ResponseMax))
 	o.ReplyTimeout = cmp.Or(o.ReplyTimeout, DefaultReplyTimeout)
 	o.StopGrace = cmp.Or(o.StopGrace, DefaultStopGrace)
 	return o
@@ -185,7 +189,7 @@ func (o Options) Validate() error {
 	check(len(o.Version) <= 255, "Version has %d bytes, want at most 255", len(o.Version))
 	check(o.Connections > 0, "Connections is %d, want above 0", o.Connections)
 	check(o.ResponseMax > 0, "ResponseMax is %d, want above 0", o.ResponseMax)
-	check(o.ByteBudget >= o.ResponseMax, "ByteBudget is %d, want at least ResponseMax %d", o.ByteBudget, o.ResponseMax)
+	check(o.ByteBudget > 0, "ByteBudget is %d, want above 0", o.ByteBudget)
 	check(o.ReplyTimeout > 0, "ReplyTimeout is %v, want above 0", o.ReplyTimeout)
 	check(o.HeartbeatInterval >= 0, "HeartbeatInterval is %v, want 0 or above", o.HeartbeatInterval)
 	check(o.StopGrace > 0, "StopGrace is %v, want above 0", o.StopGrace)

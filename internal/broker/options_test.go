@@ -16,7 +16,7 @@ func TestOptionsValidate(t *testing.T) {
 		"version":     func(o *broker.Options) { o.Version = string(make([]byte, 256)) },
 		"connections": func(o *broker.Options) { o.Connections = -1 },
 		"answer":      func(o *broker.Options) { o.ResponseMax = -1 },
-		"budget":      func(o *broker.Options) { o.ResponseMax, o.ByteBudget = 1<<20, 1<<20-1 },
+		"budget":      func(o *broker.Options) { o.ByteBudget = -1 },
 		"reply":       func(o *broker.Options) { o.ReplyTimeout = -1 },
 		"interval":    func(o *broker.Options) { o.HeartbeatInterval = -1 },
 		"grace":       func(o *broker.Options) { o.StopGrace = -1 },

@@ -7,15 +7,16 @@ import (
 	"galgo"
 	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
+	"galgo/internal/sys/buffer"
 )
 
-// Expand decompresses a batch that its producer has compressed, to at most limit bytes, and adds those to charge. It
-// returns any other batch as it is. The caller validates the result.
-func (d *Destination) Expand(sent batch.Batch, limit int, charge *int64) (batch.Batch, galgo.Code) {
+// Expand decompresses a batch that its producer has compressed, and adds its size to charge. It returns any other batch as
+// it is. The caller validates the result.
+func (d *Destination) Expand(c *Conn, sent batch.Batch, charge *int64) (batch.Batch, galgo.Code) {
 	if !compression.IsProducedFrames(sent) {
 		return sent, galgo.CodeOK
 	}
-	if sent.PolledSize() > limit {
+	if c.CheckBatchSize(sent.PolledSize()) != nil {
 		return nil, galgo.CodeTooBigMessagePayload
 	}
 	more := min(int64(sent.PolledSize()), d.broker.options.ByteBudget-*charge)
@@ -23,6 +24,7 @@ func (d *Destination) Expand(sent batch.Batch, limit int, charge *int64) (batch.
 		return nil, galgo.CodeTransientNotAccepted
 	}
 	*charge += more
+	buffer.MakeRoom(sent.PolledSize())
 	plain := d.broker.compression.ExpandProduced(sent)
 	if plain == nil {
 		return nil, galgo.CodeInvalidFormat

@@ -12,6 +12,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/sys/buffer"
 )
 
 // An ordered queue knows a key only within a partition. So in its topic all keys must agree with one hash, which the first of
@@ -53,7 +54,7 @@ func (d *Destination) TakeKey(ctx context.Context, c *Conn, p galgo.Partitioning
 // AddKey is record.WithKey for a valid batch that is not compressed. It raises charge to the memory for both.
 func (c *Conn) AddKey(b batch.Batch, key []byte, charge *int64) (batch.Batch, galgo.Code) {
 	size := len(b) + int(b.MessageCount())*record.KeySize(key)
-	if size > PollBatchesMax(int(c.broker.options.ResponseMax)) {
+	if c.CheckBatchSize(size) != nil {
 		return nil, galgo.CodeTooBigMessagePayload
 	}
 	more := max(min(int64(len(b)+size), c.broker.options.ByteBudget)-*charge, 0)
@@ -61,7 +62,7 @@ func (c *Conn) AddKey(b batch.Batch, key []byte, charge *int64) (batch.Batch, ga
 		return nil, galgo.CodeTransientNotAccepted
 	}
 	*charge += more
-	keyed, err := batch.Append(make([]byte, 0, size), record.WithKey(batch.AppendMessages(nil, b), key))
+	keyed, err := batch.Append(buffer.Make(size)[:0], record.WithKey(batch.AppendMessages(nil, b), key))
 	code, _ := galgo.CodeOf(err)
 	return keyed, code
 }

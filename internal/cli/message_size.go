@@ -27,10 +27,14 @@ func checkMessageSize(m galgo.Message) error {
 	return nil
 }
 
-// explainLargeBatch adds a possible cause to the error of a send. A server with a lower limit than messageMax does not
-// refuse a larger request, but closes the connection.
+// explainLargeBatch adds a possible cause to the error of a send. A server sends no reason with a refusal, and closes the
+// connection after a request that exceeds its message_bus.max_message_size.
 func explainLargeBatch(err error, size int) error {
 	const lowestLimit = 64<<10 - 1<<10
+	if errors.Is(err, &galgo.Error{Code: galgo.CodeTooBigMessagePayload}) {
+		return fmt.Errorf("%w\nthe batch has %s bytes, and a node takes at most a sixteenth of its memory; send less at a time, or give the node more memory",
+			err, human.Number(uint64(size)))
+	}
 	if size <= lowestLimit || !errors.Is(err, client.ErrRetryBudget) && !errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}

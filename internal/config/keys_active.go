@@ -109,7 +109,7 @@ var transportKeys = []key{
 	{name: "limits.login_slowdown", def: "true", at: func(c *Config) any { return &c.Limits.LoginSlowdown },
 		help: "throttle failed logins, by user name and client address"},
 	{name: "message_bus.max_message_size", def: "64 MiB", min: "64 KiB", max: "64 MiB", at: func(c *Config) any { return &c.MessageBus.MaxMessageSize },
-		help: "maximum size of a request or response frame"},
+		help: "maximum size of a request or response frame; a batch from a producer also has at most a sixteenth of the memory"},
 	{name: "message_bus.handshake_grace", def: "10s", min: "100ms", max: "5m", at: func(c *Config) any { return &c.MessageBus.HandshakeGrace },
 		help: "timeout of the TLS handshake, the WebSocket upgrade and the QUIC handshake"},
 }
@@ -133,7 +133,7 @@ var systemKeys = []key{
 		help: "the data directory"},
 	{name: "system.reset_root_password", def: "false", at: func(c *Config) any { return &c.System.ResetRootPassword },
 		help: "at the start, give the root user the password of GALGO_ROOT_PASSWORD, which ends its logins and access tokens"},
-	{name: "system.memory_budget", def: "2 GiB", min: "64 MiB", max: "1 TiB", at: func(c *Config) any { return &c.System.MemoryBudget },
+	{name: "system.memory_budget", def: "2 GiB", min: "16 MiB", max: "1 TiB", at: func(c *Config) any { return &c.System.MemoryBudget },
 		help: "maximum bytes of requests, responses, reads, caches and compaction; at the limit the server stops reading sockets. The default is lower if the process has less than 6 GiB of memory"},
 	{name: "system.cached_behind", def: "0", max: "1 TiB", at: func(c *Config) any { return &c.System.CachedBehind },
 		help: "bytes at the end of each segment to keep in the page cache; older messages are read from disk; 0: the operating system decides"},

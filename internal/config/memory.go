@@ -1,6 +1,9 @@
 package config
 
-import "fmt"
+import (
+	"fmt"
+	"math"
+)
 
 // The large parts of a node have shares that follow the memory of the process, up to a size beyond which they gain nothing.
 const (
@@ -12,6 +15,10 @@ const (
 	tailsFraction, tailsMax = 8, 256 << 20
 	// Queues may grow to twice their limit, and take up to three times that while they are saved or loaded.
 	queuesFraction = 16
+	// A batch is in memory several times at once: on its way in, for other nodes, and as text for a reader.
+	batchFraction = 16
+	// A request of a Kafka producer is there only once, because its batches take turns.
+	produceRequestFraction = 4
 	// memoryPerPartition is twice the memory of an idle partition and its topic, which leaves half for the rest of the node.
 	memoryPerPartition = 24 << 10
 	// memoryPerConnection is about three times the stacks and buffers of a busy connection, which no budget counts.
@@ -32,8 +39,46 @@ func (c *Config) HeapMemory() ByteSize { return c.memory() - c.memory()/8 }
 // TailsMemory limits the newest batches that all partitions keep in memory.
 func (c *Config) TailsMemory() ByteSize { return min(c.memory()/tailsFraction, tailsMax) }
 
+// RecoveredMemory limits the batches that wait in memory for their commit after a start. It is 0 if the memory is unknown.
+func (c *Config) RecoveredMemory() ByteSize { return c.Memory / tailsFraction }
+
 // QueuesMemory is the size of the queues of all shards from which each queue has only a share.
 func (c *Config) QueuesMemory() ByteSize { return c.memory() / queuesFraction }
+
+// BatchLimit returns the limit on a batch from a producer. Reads, replication and mirrors are not bound by it, because a larger
+// node may have stored more.
+func (c *Config) BatchLimit() SizeLimit { return c.orFrame(c.BatchMemory()) }
+
+// BatchMemory is BatchLimit without message_bus.max_message_size.
+func (c *Config) BatchMemory() SizeLimit { return c.share(batchFraction) }
+
+// ProduceRequestLimit returns the limit on a request of a Kafka producer, which may have batches for many partitions.
+func (c *Config) ProduceRequestLimit() SizeLimit { return c.orFrame(c.share(produceRequestFraction)) }
+
+// SizeLimit is message_bus.max_message_size, or what the memory allows if that is less.
+type SizeLimit struct {
+	Bytes  int
+	memory ByteSize // of the node, or 0 if the setting is the limit
+}
+
+func (c *Config) share(fraction ByteSize) SizeLimit {
+	return SizeLimit{int(min(c.memory()/fraction, math.MaxInt32)), c.memory()}
+}
+
+func (c *Config) orFrame(l SizeLimit) SizeLimit {
+	if l.Bytes < int(c.MessageBus.MaxMessageSize) {
+		return l
+	}
+	return SizeLimit{Bytes: int(c.MessageBus.MaxMessageSize)}
+}
+
+// Advice names the limit and the remedies, for the end of a refusal.
+func (l SizeLimit) Advice() string {
+	if l.memory == 0 {
+		return "send less at a time, or raise message_bus.max_message_size if it is below 64 MiB"
+	}
+	return fmt.Sprintf("send less at a time, or give the node more memory: its %v allow %v", l.memory, ByteSize(l.Bytes))
+}
 
 // ColdReadMemory returns the most that reads of the cold tier take of system.memory_budget.
 func (c *Config) ColdReadMemory() ByteSize { return max(c.System.MemoryBudget/8, 16<<20) }

@@ -91,7 +91,7 @@ func TestBadValues(t *testing.T) {
 		{"logs among the state", env("GALGO_SYSTEM_LOGGING_PATH=./groups/logs"), []string{"system.logging.path", "metadata, shards or groups"}},
 		{"logs in a file's place", env("GALGO_SYSTEM_LOGGING_PATH=FORMAT"), []string{"system.logging.path", "FORMAT, LOCK"}},
 		{"wal pages", env("GALGO_WAL_FILE_SIZE=1048577"), []string{"wal.file_size", "multiple of 4 KiB"}},
-		{"no budget", env("GALGO_SYSTEM_MEMORY_BUDGET=2 TiB"), []string{"system.memory_budget", "64 MiB to 1 TiB"}},
+		{"no budget", env("GALGO_SYSTEM_MEMORY_BUDGET=2 TiB"), []string{"system.memory_budget", "16 MiB to 1 TiB"}},
 		{"replica id", LoadInput{Flags: map[string]string{"replica-id": "1"}}, []string{"--replica-id", "want 0 unless cluster.enabled"}},
 		{"switch", LoadInput{Flags: map[string]string{"fresh": "maybe"}}, []string{"--fresh", "true or false"}},
 		{"--set without =", LoadInput{Set: []string{"tcp.address"}}, []string{"--set", "key=value"}},

@@ -151,14 +151,14 @@ func (n *Node) makeBroker() error {
 		Resizer: n.cluster.resizer(), MinReplicas: n.cfg.Cluster.ReplicasFloor(), Restorer: restorer{n.backups.restore}, Mirrors: n.mirrors, Backups: backupSettings(&n.cfg),
 		Upgrade:     n.upgrades.Upgrade,
 		Connections: n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
-		ShardQueueBytes: n.engine.Memory.ShardQueueBytes,
-		OwnStats:        n.engine.Locator.OwnStats, Encrypted: n.cfg.System.Encryption.Enabled, SCRAM: func() bool { return n.resolved().SCRAM }, Cold: n.tier.cache,
+		BatchBytes: n.cfg.BatchLimit().Bytes, BatchAdvice: n.cfg.BatchLimit().Advice(), ShardQueueBytes: n.engine.Memory.ShardQueueBytes,
+		OwnStats: n.engine.Locator.OwnStats, Encrypted: n.cfg.System.Encryption.Enabled, SCRAM: func() bool { return n.resolved().SCRAM }, Cold: n.tier.cache,
 		IndependentTokens: n.cfg.Tokens.Independent, ExpiryGrace: expiryGrace,
 		LoginsUnthrottled: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),
 		PartitionsMax: n.cfg.Metadata.PartitionsMax, Isolated: n.cluster.isolated, CannotServe: n.cluster.cannotServe, CleanerDisabled: !n.cfg.DataMaintenance.Messages.Enabled,
 		Polls: groups.PollLimits{WaitMax: l.Polls.WaitMax, Waiting: l.Polls.Waiting, WaitingPerSession: l.Polls.WaitingPerSession, BytesMax: int(l.Polls.BytesMax)},
 		Topics: broker.TopicOptions{
-			Partitions: n.cfg.Kafka.Partitions, Retention: n.cfg.Kafka.Retention, PretendReplicas: n.cfg.Kafka.PretendReplicas, RequestMax: int64(n.cfg.MessageBus.MaxMessageSize),
+			Partitions: n.cfg.Kafka.Partitions, Retention: n.cfg.Kafka.Retention, PretendReplicas: n.cfg.Kafka.PretendReplicas, RequestMax: int64(n.cfg.BatchLimit().Bytes),
 			Unsynced: n.cfg.Partition.Durability == config.DurabilityMemory, KeepUnread: n.cfg.DataMaintenance.Messages.Hold,
 		},
 	}, n.backend)

@@ -28,7 +28,15 @@ func (m *Messages) read(pool *limits.MemoryPool) (suspect *partition.Position, _
 
 // WaitToLoad first releases the memory of the last load, because two reads that hold some could wait for each other. Holders
 // never wait for a client or another node, so nothing cancels the wait.
+//
+// A read whose load has filled the pool goes on without a wait instead. Otherwise many reads could wait that each keep such a batch.
 func (l *loading) WaitToLoad(bytes int) {
+	if l.held >= l.pool.Size() {
+		more := max(int64(bytes)-l.held, 0)
+		l.pool.Adjust(more)
+		l.held += more
+		return
+	}
 	l.release()
 	l.held = int64(bytes)
 	_ = l.pool.Acquire(context.Background(), l.held)

@@ -9,6 +9,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker/await"
 	"galgo/internal/message/batch"
+	"galgo/internal/sys/buffer"
 )
 
 const (
@@ -37,7 +38,7 @@ func (w *window) fill(m *Messages, capacity int) {
 		w.tooLong, w.messages = size, append(w.messages, galgo.Message{Offset: m.First, ServerTimestamp: batch.Batch(m.Chunks[0]).BaseTimestamp()})
 		return
 	}
-	w.records = slices.Grow(w.records, m.Bytes)
+	buffer.WhenFree(m.Bytes-cap(w.records), func() { w.records = slices.Grow(w.records, m.Bytes) })
 	for _, chunk := range m.Chunks {
 		w.records = append(w.records, chunk...)
 	}
@@ -188,7 +189,7 @@ func (o *round) visitNext(l *cursor, visit Visit) bool {
 		l.nextTime = w.messages[w.next].ServerTimestamp
 	}
 	o.count--
-	return visit(l.Partition, m) && o.count > 0
+	return visit(l.Partition, m) && o.count > 0 && o.used < o.capacity // The next load could be as large as a message that has filled the round.
 }
 
 // load fills the window of a cursor with about the given number of bytes, if it has messages left.

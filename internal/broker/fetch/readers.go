@@ -43,8 +43,9 @@ func (s *Service) NewReaders() *Readers {
 // the argument least.
 func (rs *Readers) acquire(ctx context.Context, least, wanted int) (capacity int, charge int64, ok bool) {
 	least = min(max(least, limits.ResponseMin/roundCopies), wanted)
-	most := min(int64(wanted)*roundCopies, rs.pool.Size())
-	leastCharge := min(int64(least)*roundCopies, most)
+	// A message that exceeds the readers' part is charged all the same, so that the other protocols make way for it.
+	leastCharge := min(int64(least)*roundCopies, rs.cfg.Memory.Size())
+	most := max(min(int64(wanted)*roundCopies, rs.pool.Size()), leastCharge)
 	reserved, err := rs.pool.AcquireRange(ctx, leastCharge, most)
 	if err != nil {
 		return 0, 0, false

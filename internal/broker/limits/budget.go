@@ -83,7 +83,8 @@ func (p *MemoryPool) NewPart(name string, size int64) *MemoryPool {
 	return p.limits.newPool(p.budget, name, size, p.budget.size/partFloorFraction)
 }
 
-// SetAside counts memory towards the budget whose owner cannot wait for it, and has a limit of its own. bytes must not block.
+// SetAside counts memory towards the budget whose owner cannot wait for it, and has a limit of its own. Each reservation calls bytes, so that
+// must only load a few atomic values.
 func (p *MemoryPool) SetAside(bytes func() int64) {
 	p.budget.join(budgetMembers{aside: []func() int64{bytes}})
 }

@@ -29,7 +29,7 @@ func (r Rules) checkGuarantees(configs map[string]string, o *schema.TopicOptions
 		}
 		switch majority := int64(r.replicas.Of(o)/2 + 1); {
 		case name == schema.ConfigMessageBytes && n > r.node.RequestMax:
-			warn("a request above message_bus.max_message_size is still refused")
+			warn("a batch above message_bus.max_message_size, or a sixteenth of the memory of a node, is still refused")
 		case name == schema.ConfigInSync && n > majority && r.pretends(int(n)):
 		case name == schema.ConfigInSync && n > majority && r.replicas.Nodes == 1 && schema.OwnConfigs(configs)[name] == "":
 			warn("a single node has the only replica") // A default from an earlier release must not refuse every new topic.

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -30,6 +31,7 @@ type incoming struct {
 	closed     bool
 
 	arrived *arrivals // nil unless frames wait for the handler
+	unpaced int       // bytes; see pace
 }
 
 func newIncoming(k *link, channel Channel, boot uint64, conn net.Conn) *incoming {
@@ -81,11 +83,12 @@ func (in *incoming) readRecord(r *bufio.Reader) error {
 			return net.ErrClosed
 		}
 	}
+	in.pace(min(h.size, allocFirst))
 	if h.kind == recordFrame {
 		return in.readFrame(r, h.size)
 	}
 	in.deliverFrames()
-	body, err := in.readInto(make([]byte, 0, min(h.size, allocFirst)), r, h.size)
+	body, err := in.readInto(make([]byte, 0, min(h.size, allocFirst)), r, h.size, false)
 	if err != nil {
 		return err
 	}
@@ -94,6 +97,18 @@ func (in *incoming) readRecord(r *bufio.Reader) error {
 		return err
 	}
 	return in.dispatch(h.kind, body)
+}
+
+// pace waits while the process is out of memory. A peer sends as much as its own memory allows, and its commits do not wait
+// for the slowest node. The window does not bound that, because prepares stay in memory until they are in their segments.
+func (in *incoming) pace(size int) {
+	in.unpaced += size
+	if in.unpaced < buffer.LargeSize || in.channel < Bulk {
+		return
+	}
+	in.deliverFrames()
+	buffer.WhenFree(in.unpaced, func() {})
+	in.unpaced = 0
 }
 
 // await returns when so many bytes are buffered.
@@ -121,6 +136,10 @@ const shortFrameMax = vsr.EnvelopeSize + vsr.HeaderSize - 1
 // readFrame adds a frame to those that wait for the handler.
 func (in *incoming) readFrame(r *bufio.Reader, size int) error {
 	b, memory, err := in.frameBytes(r, size)
+	if err == errNoRoom {
+		in.window.release(size)
+		return nil
+	}
 	if err != nil {
 		return err
 	}
@@ -171,16 +190,41 @@ func (in *incoming) frameBytes(r *bufio.Reader, size int) (b []byte, memory *buf
 	} else {
 		b = make([]byte, allocFirst)
 	}
-	b, err = in.readInto(b[:0], r, size)
+	b, err = in.readInto(b[:0], r, size, true)
 	return b, memory, err
 }
 
+// errNoRoom means that a frame was skipped for lack of memory. To its group it is lost, which is always safe.
+var errNoRoom = errors.New("peer: no memory for the frame")
+
+// skip reads over the rest of a frame, and returns errNoRoom unless the connection fails.
+func (in *incoming) skip(r *bufio.Reader, left int) error {
+	for left > 0 {
+		step := min(left, readStep)
+		in.extendDeadline(r, step)
+		_, err := r.Discard(step)
+		if err != nil {
+			return err
+		}
+		left -= step
+	}
+	return errNoRoom
+}
+
 // readInto reads a record into an empty buffer. A buffer that is too small grows as the data arrives.
-func (in *incoming) readInto(b []byte, r *bufio.Reader, size int) ([]byte, error) {
+func (in *incoming) readInto(b []byte, r *bufio.Reader, size int, mayLose bool) ([]byte, error) {
 	for len(b) < size {
 		n := len(b)
 		if n == cap(b) {
-			b = append(make([]byte, 0, min(size, 4*n)), b...)
+			larger := min(size, 4*n)
+			buffer.WhenFree(larger, func() {
+				if !mayLose || buffer.MakeRoom(larger) {
+					b = append(make([]byte, 0, larger), b...)
+				}
+			})
+		}
+		if n == cap(b) {
+			return nil, in.skip(r, size-n)
 		}
 		b = b[:cap(b)]
 		least := min(len(b)-n, readStep)

@@ -3,6 +3,8 @@ package compression
 import (
 	"cmp"
 	"context"
+
+	"galgo/internal/sys/buffer"
 )
 
 // Limits connects a Pool to the limits of its node.
@@ -11,7 +13,7 @@ type Limits struct {
 	Wait func(resource string) (done func())
 	// Charge adds to the memory in use, or subtracts from it.
 	Charge func(bytes int64)
-	// Budget is the memory in bytes of which the cache takes a part; 0 if there is no limit.
+	// Budget is the memory in bytes that the cache and the number of slots follow; 0 if there is no limit.
 	Budget int64
 }
 
@@ -28,7 +30,7 @@ type Pool struct {
 // NewPool returns the pool of a node.
 func NewPool(l Limits) *Pool {
 	slots := func(resource string) *Slots[[]byte] {
-		return NewSlots[[]byte](func() func() { return l.Wait(resource) })
+		return NewSlots[[]byte](l.Budget, func() func() { return l.Wait(resource) })
 	}
 	p := &Pool{compressors: slots("compression"), decompressors: slots("decompression"), charge: l.Charge}
 	p.cache.limit = min(cmp.Or(l.Budget/cacheFraction, cacheBytesMax), cacheBytesMax)
@@ -39,13 +41,14 @@ func NewPool(l Limits) *Pool {
 func (p *Pool) Cached() int64 { return p.cache.bytes.Load() }
 
 // with calls work with the empty buffer of a slot. The buffer for a large batch counts as memory in use, and is not kept.
-func (p *Pool) with(slots *Slots[[]byte], plainSize int, work func(buffer *[]byte)) {
-	buffer := slots.Acquire(context.Background(), plainSize)
-	defer slots.Release(buffer, plainSize)
-	*buffer = (*buffer)[:0]
+func (p *Pool) with(slots *Slots[[]byte], plainSize int, work func(space *[]byte)) {
+	space := slots.Acquire(context.Background(), plainSize)
+	defer slots.Release(space, plainSize)
+	*space = (*space)[:0]
 	if plainSize > SmallMax {
 		p.charge(int64(plainSize))
-		defer func() { *buffer = nil; p.charge(-int64(plainSize)) }()
+		buffer.MakeRoom(plainSize)
+		defer func() { *space = nil; p.charge(-int64(plainSize)) }()
 	}
-	work(buffer)
+	work(space)
 }

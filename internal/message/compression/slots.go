@@ -10,6 +10,8 @@ const (
 	slotsMax = 4
 	// SmallMax is the uncompressed size up to which a batch counts as small, and a buffer is kept for reuse.
 	SmallMax = 4 << 20
+
+	budgetPerSmallSlot, budgetPerLargeSlot = 8 * SmallMax, 128 << 20
 )
 
 // Slots limit how many batches are compressed or decompressed at a time, and so the memory that this takes, however many
@@ -20,15 +22,21 @@ type Slots[T any] struct {
 	wait         func() (done func())
 }
 
-// NewSlots returns a slot of each size class for each CPU, up to a limit. wait is called when a request has to wait.
-func NewSlots[T any](wait func() (done func())) *Slots[T] {
-	n := min(runtime.GOMAXPROCS(0), slotsMax)
-	s := &Slots[T]{make(chan *T, n), make(chan *T, n), wait}
-	for range n {
-		s.small <- new(T)
-		s.large <- new(T)
+// NewSlots returns a slot of each size class for each CPU, up to a limit, and as far as a budget of memory allows unless that
+// is 0. wait is called when a request has to wait.
+func NewSlots[T any](budget int64, wait func() (done func())) *Slots[T] {
+	class := func(budgetPerSlot int64) chan *T {
+		n := min(runtime.GOMAXPROCS(0), slotsMax)
+		if budget > 0 {
+			n = int(min(int64(n), max(budget/budgetPerSlot, 1)))
+		}
+		free := make(chan *T, n)
+		for range n {
+			free <- new(T)
+		}
+		return free
 	}
-	return s
+	return &Slots[T]{class(budgetPerSmallSlot), class(budgetPerLargeSlot), wait}
 }
 
 func (s *Slots[T]) class(plainSize int) chan *T {

@@ -2,8 +2,10 @@ package messageline
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
+	"slices"
 	"strconv"
 	"unicode/utf8"
 
@@ -13,6 +15,7 @@ import (
 	"galgo/internal/message/codec"
 	"galgo/internal/message/jsonscan"
 	"galgo/internal/message/record"
+	"galgo/internal/sys/buffer"
 )
 
 // Values, keys and headers beyond these sizes are written in base64, because their text can be two to six times as long.
@@ -148,7 +151,28 @@ func (w *Writer) base64(before string, data []byte) {
 		w.RawStr(`""`)
 		return
 	}
+	w.reserve(base64.StdEncoding.EncodedLen(len(data)))
 	w.Base64(data)
+}
+
+// reservedFrom is the size from which a buffer that grows step by step would take much more memory than its content.
+const reservedFrom = 1 << 20
+
+// reserve makes room for a large value, and for what usually follows it.
+func (w *Writer) reserve(size int) {
+	const following = 64 << 10
+	if size >= reservedFrom && size+following > cap(w.Buf)-len(w.Buf) {
+		buffer.WhenFree(len(w.Buf)+size, func() { w.Buf = slices.Grow(w.Buf, size+following) })
+	}
+}
+
+// quotedSize returns about the length of a text as a JSON string.
+func quotedSize(text []byte) int {
+	size := len(text)
+	for _, escaped := range []byte("\"\\\n\r\t") {
+		size += bytes.Count(text, []byte{escaped})
+	}
+	return size
 }
 
 func (w *Writer) headers(all []galgo.RecordHeader) {
@@ -214,6 +238,7 @@ func (w *Writer) value(whole []byte, s Style) {
 	if value := bytes.Trim(whole, jsonscan.Space); !cut && s.Encoding != Text && w.embeds(value) {
 		w.hasJSON = true
 		w.RawStr(`,"json":`)
+		w.reserve(len(value))
 		if len(value) == len(whole) && bytes.IndexByte(value, '\n') < 0 && bytes.IndexByte(value, '\r') < 0 {
 			w.Raw(value)
 			return
@@ -224,6 +249,9 @@ func (w *Writer) value(whole []byte, s Style) {
 		return
 	}
 	w.RawStr(`,"text":`)
+	if len(text) >= reservedFrom {
+		w.reserve(quotedSize(text))
+	}
 	w.ByteStr(text)
 }
 

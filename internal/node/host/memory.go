@@ -53,12 +53,16 @@ func machineMemory(root fs.FS) int64 {
 	return math.MaxInt64
 }
 
-// dataLimit returns three quarters of RLIMIT_DATA, because that also counts what is mapped but unused.
+// mappedAtStart is about what the runtime and the standard library map for tables of which they touch almost nothing.
+const mappedAtStart = 64 << 20
+
+// dataLimit returns the part of RLIMIT_DATA that can be used. That limit also counts what is mapped but unused: mappedAtStart,
+// and the gaps in the heap, for which a quarter of the rest is left.
 func dataLimit(root fs.FS) int64 {
 	for _, line := range lines(root, "proc/self/limits") {
 		var soft int64
 		if _, err := fmt.Sscanf(line, "Max data size %d", &soft); err == nil && soft > 0 {
-			return soft - soft/4
+			return max(soft-mappedAtStart, soft/2) / 4 * 3
 		}
 	}
 	return math.MaxInt64

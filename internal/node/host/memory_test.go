@@ -34,7 +34,7 @@ func TestMemoryOfAContainer(t *testing.T) {
 }
 
 func TestTheDataLimitCounts(t *testing.T) {
-	for soft, want := range map[string]int64{"536870912": 384 << 20, "unlimited": 0} {
+	for soft, want := range map[string]int64{"536870912": 336 << 20, "unlimited": 0} {
 		root := fstest.MapFS{"proc/self/limits": {Data: []byte("Max file size   1   1   bytes\nMax data size             " + soft + "            unlimited            bytes\n")}}
 		if got := AllowedMemory(root); got != want {
 			t.Errorf("%s: got %d, want %d", soft, got, want)

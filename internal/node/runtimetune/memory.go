@@ -10,6 +10,7 @@ import (
 
 	"galgo/internal/config"
 	"galgo/internal/node/host"
+	"galgo/internal/sys/buffer"
 )
 
 // tuneGC sets GOGC and the memory limit of the process, unless the environment sets them. allowed is how
@@ -19,8 +20,17 @@ func tuneGC(c config.Config, allowed int64, environ []string) {
 		debug.SetGCPercent(GCPercent)
 	}
 	if !isSet(environ, "GOMEMLIMIT") {
-		debug.SetMemoryLimit(memoryLimit(c, allowed))
+		limitMemory(c, allowed)
 	}
+}
+
+// limitMemory sets and returns the Go memory limit.
+func limitMemory(c config.Config, allowed int64) int64 {
+	limit := memoryLimit(c, allowed)
+	debug.SetMemoryLimit(limit)
+	c.Memory = config.ByteSize(allowed)
+	buffer.SetCeiling(int64(c.HeapMemory()))
+	return limit
 }
 
 // overheadBytes is the allowance for memory that no setting limits: metadata tables, indexes, and
@@ -72,8 +82,7 @@ func (w *memoryWatch) check() {
 		return
 	}
 	w.allowed = allowed
-	limit := memoryLimit(w.config, allowed)
-	debug.SetMemoryLimit(limit)
+	limit := limitMemory(w.config, allowed)
 	w.log.Info("the memory limit of the process has changed; system.memory_budget stays as at the start",
 		"memory", config.ByteSize(allowed).String(), "limit", config.ByteSize(limit).String(), "system.memory_budget", w.config.System.MemoryBudget.String())
 }

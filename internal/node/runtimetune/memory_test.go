@@ -81,9 +81,9 @@ func TestBudgetAndLimitFitIntoMemory(t *testing.T) {
 		{"large machine", nil, 64 << 30, 2 << 30, 2816 << 20, nil},
 		{"1 GiB", nil, 1 << 30, 288 << 20, 896 << 20, nil},
 		{"512 MiB", nil, 512 << 20, 128 << 20, 448 << 20, nil},
-		{"256 MiB", nil, 256 << 20, 64 << 20, 224 << 20, nil},
-		{"too little", nil, 128 << 20, 64 << 20, 112 << 20, []string{"64 MiB", "128 MiB"}},
-		{"set to the least", []string{"system.memory_budget=64 MiB"}, 1 << 30, 64 << 20, 704 << 20, nil},
+		{"256 MiB", nil, 256 << 20, 48 << 20, 224 << 20, nil},
+		{"too little", nil, 96 << 20, 16 << 20, 84 << 20, []string{"16 MiB", "96 MiB"}},
+		{"set to little", []string{"system.memory_budget=64 MiB"}, 1 << 30, 64 << 20, 704 << 20, nil},
 		{"set and fits", []string{"system.memory_budget=512 MiB"}, 1 << 30, 512 << 20, 896 << 20, nil},
 		{"set and does not fit", []string{"system.memory_budget=2 GiB"}, 1 << 30, 2 << 30, 896 << 20, []string{"2 GiB", "1 GiB"}},
 	} {

@@ -16,6 +16,7 @@ import (
 
 	"galgo"
 	"galgo/internal/config"
+	"galgo/internal/sys/buffer"
 )
 
 const (
@@ -47,12 +48,12 @@ func (b *body) recycle() {
 // ReadBody reads the whole body, and may be called once. The route may modify the bytes, but must
 // not keep them or pass them to the node.
 func (r *Request) ReadBody() ([]byte, error) {
-	limit := int64(r.Server.Config.HTTP.MaxRequestSize)
+	limit := min(int64(r.Server.Config.HTTP.MaxRequestSize), int64(r.Server.Config.BatchMemory().Bytes))
 	if r.Session == nil {
 		limit = shortBody
 	}
 	if r.ContentLength > limit {
-		return nil, tooLarge(limit)
+		return nil, r.tooLarge(limit)
 	}
 	if coding := r.Header.Get("Content-Encoding"); coding != "" && coding != "identity" {
 		return nil, Refuse(http.StatusUnsupportedMediaType, "the body has the Content-Encoding %q", coding).Advise("send it uncompressed")
@@ -60,23 +61,24 @@ func (r *Request) ReadBody() ([]byte, error) {
 	if !r.reserveBody(limit) {
 		return nil, busy()
 	}
-	buffer := bodyBuffers.Get().(*bytes.Buffer)
-	r.body.buffer = buffer
-	buffer.Grow(int(r.ContentLength) + bytes.MinRead)
-	stalled, err := r.receive(buffer, http.MaxBytesReader(r.w, r.Body, limit))
+	buffer.MakeRoom(int(r.body.charge))
+	received := bodyBuffers.Get().(*bytes.Buffer)
+	r.body.buffer = received
+	received.Grow(int(r.ContentLength) + bytes.MinRead)
+	stalled, err := r.receive(received, http.MaxBytesReader(r.w, r.Body, limit))
 	switch _, long := errors.AsType[*http.MaxBytesError](err); {
 	case long:
-		return nil, tooLarge(limit)
+		return nil, r.tooLarge(limit)
 	case stalled:
 		return nil, Refuse(http.StatusRequestTimeout, "the body stalled while other clients waited for system.memory_budget").Advise("send it again, or in smaller parts")
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return nil, Refuse(http.StatusRequestTimeout, "the body did not arrive within %v", StallTime).Advise("send it again, or in smaller parts")
 	case err != nil:
-		return nil, Refuse(http.StatusBadRequest, "the body ended early, after %d bytes", buffer.Len()).Advise("send it again")
+		return nil, Refuse(http.StatusBadRequest, "the body ended early, after %d bytes", received.Len()).Advise("send it again")
 	}
-	r.body.sum = xxh3.Hash128(buffer.Bytes()).Bytes()
+	r.body.sum = xxh3.Hash128(received.Bytes()).Bytes()
 	r.Conn.Begin()
-	return buffer.Bytes(), nil
+	return received.Bytes(), nil
 }
 
 func (r *Request) reserveBody(limit int64) (ok bool) {
@@ -94,9 +96,13 @@ func (r *Request) reserveBody(limit int64) (ok bool) {
 	return ok
 }
 
-func tooLarge(limit int64) *Error {
+func (r *Request) tooLarge(limit int64) *Error {
 	e := Refuse(http.StatusRequestEntityTooLarge, "the body is longer than %v", config.ByteSize(limit))
 	e.CodeName = "payload_too_large"
+	fitting := r.Server.Config.BatchMemory()
+	if int64(fitting.Bytes) == limit {
+		return e.Advise(fitting.Advice())
+	}
 	return e.Advise("send less at a time; http.max_request_size sets the limit for authenticated requests")
 }
 

@@ -254,8 +254,9 @@ func (r *Request) sendParts(parts []Part) (galgo.Code, error) {
 				return code, nil
 			}
 		}
-		if limit := r.Server.Config.MessageBus.MaxMessageSize; len(batches[i]) > broker.PollBatchesMax(int(limit)) {
-			return galgo.CodeInvalidCommand, Coded(galgo.CodeTooBigMessagePayload, "the batch is longer than message_bus.max_message_size, %v", limit).Advise("send less at a time")
+		large := r.Conn.CheckBatchSize(len(batches[i]))
+		if large != nil {
+			return galgo.CodeInvalidCommand, Coded(large.Code, "the batch is longer than %d bytes", r.Server.Broker.BatchMax()).Advise(r.Server.Config.BatchLimit().Advice())
 		}
 	}
 	if !r.stillSignedIn() {

@@ -44,7 +44,7 @@ func (c *classicConn) send(ctx context.Context, r *classicRequest, m *classic.Se
 			return code
 		}
 	}
-	if len(records) > broker.PollBatchesMax(int(c.server.options.FrameMax)) {
+	if c.CheckBatchSize(len(records)) != nil {
 		return galgo.CodeTooBigMessagePayload
 	}
 	return c.Produce(ctx, r.session, &r.charge, broker.Batch{To: *r.target, Records: records, Number: r.number, Idempotent: true})[0].Code

@@ -112,6 +112,9 @@ func (c *conn) readRequest(ctx context.Context) error {
 		}
 		return c.serve(ctx, r)
 	}
+	if r.Operation == wire.OperationSendMessages && size > int64(c.server.broker.BatchMax())+sendTargetMax {
+		return c.refuseLarge(r, size)
+	}
 	if r.Operation == wire.OperationSendMessages {
 		announceThrottle(c, r, policy.Produce)
 		if err := c.AwaitSendQuota(ctx, r.session, ""); err != nil {
@@ -132,6 +135,22 @@ func (c *conn) readRequest(ctx context.Context) error {
 		return err
 	}
 	return c.serve(ctx, r)
+}
+
+// sendTargetMax exceeds what precedes the batch in a produce request.
+const sendTargetMax = 1 << 10
+
+// refuseLarge discards a produce request as it arrives, because the node may lack the memory to hold it.
+func (c *conn) refuseLarge(r *request, size int64) error {
+	err := c.discard(size)
+	if err != nil {
+		return err
+	}
+	c.Begin()
+	c.refuse(r, c.CheckBatchSize(int(size)).Code)
+	c.Done()
+	c.Served(broker.Served{Kind: r.kind(), Begun: c.Begun(), Code: r.code})
+	return nil
 }
 
 // isLogin reports whether the request gives the connection a session.
@@ -238,7 +257,7 @@ func (c *conn) readBody(r *request, size int) error {
 	if r.Operation == wire.OperationSendMessages {
 		r.body, r.memory = buffer.Take(size)
 	} else {
-		r.body = make([]byte, size)
+		r.body = buffer.Make(size)
 	}
 	return c.fillCharged(r.body, size, r.charge)
 }

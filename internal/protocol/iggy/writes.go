@@ -48,7 +48,8 @@ func (c *conn) send(r *request) galgo.Code {
 		return galgo.CodeInvalidCommand
 	}
 	sent := m.Batch
-	if m.Batch, code = to.Expand(sent, broker.PollBatchesMax(int(c.server.options.FrameMax)), &r.charge); code != galgo.CodeOK {
+	m.Batch, code = to.Expand(c.Conn, sent, &r.charge)
+	if code != galgo.CodeOK {
 		return code
 	}
 	if err := m.CheckBatch(); err != nil {

@@ -112,7 +112,7 @@ func (s *Server) fixedConfigs(self node) (all []describedConfig) {
 	add("num.partitions", number, s.cfg.Kafka.Partitions, "the setting kafka.partitions")
 	add("offset.metadata.max.bytes", number, schema.CommitTextMax, "the longest text of a commit")
 	add("offsets.retention.minutes", number, int(metadata.OffsetsRetention/60e6), "the least time for which an unused group keeps its offsets")
-	add("socket.request.max.bytes", number, int(s.cfg.MessageBus.MaxMessageSize), "the setting message_bus.max_message_size")
+	add("socket.request.max.bytes", number, s.cfg.ProduceRequestLimit().Bytes, "the setting message_bus.max_message_size")
 	add("transaction.max.timeout.ms", number, txn.TransactionTimeoutMax, "the longest timeout of a transaction")
 	add("unclean.leader.election.enable", flag, false, "a replica that lacks acknowledged records never leads")
 	return all

@@ -145,6 +145,7 @@ func (c *connection) admit(r *request) {
 		r.production.start()
 		r.quotas.endWork(began)
 		recycleBuffer(r.frame)
+		r.largeFrame.Release()
 	}
 	if r.serve == nil {
 		r.serve = r.api.serve

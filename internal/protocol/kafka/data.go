@@ -50,7 +50,7 @@ type dataState struct {
 
 func newDataState(cfg *config.Config, b *broker.Broker) *dataState {
 	return &dataState{
-		decoders: compression.NewSlots[records.Decoder](func() func() { return b.Limits().Wait("kafka_decompression") }),
+		decoders: compression.NewSlots[records.Decoder](b.Memory().Size(), func() func() { return b.Limits().Wait("kafka_decompression") }),
 		windows:  newWindows(cfg.Partition.PrepareQueueDepth),
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"math/rand/v2"
 
-	"galgo/internal/broker"
 	"galgo/internal/message/compression"
 	"galgo/internal/protocol/kafka/records"
 	"galgo/internal/sys/buffer"
@@ -17,7 +16,7 @@ var errLeftWindow = errors.New("the batch has left its window")
 
 // convert validates a batch, and builds the one to store. It reserves charge bytes of the broker's memory budget.
 func (p *parsedBatch) convert() error {
-	limit := broker.PollBatchesMax(int(p.of.server.cfg.MessageBus.MaxMessageSize))
+	limit := p.of.server.broker.BatchMax()
 	if p.produced.Codec == compression.None && p.produced.StoredCodec == compression.None {
 		return p.convertWith(new(records.Decoder), limit)
 	}
@@ -37,6 +36,9 @@ func (p *parsedBatch) convertInSlot(limit int) error {
 	}
 	defer p.of.server.data.decoders.Release(d, limit)
 	defer d.Reset()
+	if limit > compression.SmallMax {
+		buffer.MakeRoom(limit)
+	}
 	return p.convertWith(d, limit)
 }
 
@@ -84,6 +86,8 @@ func (p *parsedBatch) convertWith(d *records.Decoder, limit int) error {
 	p.memory = nil
 	if space == nil && buffer.Reuses(size) {
 		space, p.memory = buffer.Take(size)
+	} else {
+		buffer.MakeRoom(size)
 	}
 	p.batch.Borrowed, p.batch.Memory = space != nil, p.memory
 	p.batch.Records = d.Build(space[:0], rand.Uint64(), p.of.begun.UnixMilli())

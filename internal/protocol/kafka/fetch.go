@@ -233,9 +233,9 @@ func (f *fetching) keep(bytes int64) {
 func (f *fetching) keepFrame(frame []byte, flexible bool) (_ net.Buffers, held int) {
 	f.recycleBuffer()
 	if f.charge > 0 {
-		f.keep(int64(len(frame)) + f.shared.held)
+		f.keep(int64(cap(frame)) + f.shared.held)
 	}
-	return f.shared.expand(frame, flexible), len(frame) + int(f.shared.held)
+	return f.shared.expand(frame, flexible), cap(frame) + int(f.shared.held)
 }
 
 // noteStarved makes the next fetch start at the first partition whose records did not fit. A fetch

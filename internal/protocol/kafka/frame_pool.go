@@ -7,11 +7,12 @@ import (
 
 	"galgo/internal/message/batch"
 	"galgo/internal/partition"
+	"galgo/internal/sys/buffer"
 )
 
-// bufferPools recycle the memory of Produce requests, in power-of-two sizes up to 8 MiB. It is then still in the CPU cache for
+// bufferPools recycle the memory of Produce requests, in power-of-two sizes up to 2 MiB. It is then still in the CPU cache for
 // the next request, and creates no garbage.
-var bufferPools [24]sync.Pool
+var bufferPools [22]sync.Pool
 
 // takeBuffer returns at least size bytes, which must be fewer than the largest pool has.
 func takeBuffer(size int) *[]byte {
@@ -29,6 +30,16 @@ func recycleBuffer(b *[]byte) {
 	}
 }
 
+func isPooled(size int) bool { return bits.Len(uint(size)) < len(bufferPools) }
+
+// frameMemory returns about what newFrame takes for a Produce request.
+func frameMemory(size int) int {
+	if isPooled(size) {
+		return 1<<bits.Len(uint(size)) - 1
+	}
+	return size
+}
+
 // newFrame returns a buffer for the request. For a Produce request it is valid only until production.start returns, because
 // the records are copied out of it.
 func (r *request) newFrame(size int) []byte {
@@ -36,10 +47,16 @@ func (r *request) newFrame(size int) []byte {
 		r.committing.frame = slices.Grow(r.committing.frame[:0], size)[:size]
 		return r.committing.frame
 	}
-	if r.production == nil || bits.Len(uint(size)) >= len(bufferPools) {
+	if r.production == nil {
 		return make([]byte, size)
 	}
-	r.frame, r.production.frameSize = takeBuffer(size), size
+	r.production.frameSize = size
+	if !isPooled(size) {
+		var frame []byte
+		frame, r.largeFrame = buffer.Take(size)
+		return frame
+	}
+	r.frame = takeBuffer(size)
 	return (*r.frame)[:size]
 }
 

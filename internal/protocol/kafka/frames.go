@@ -144,7 +144,7 @@ func (c *connection) frameMax(key int16) (_ int, why string) {
 	case c.login.session == nil && c.needsSASL():
 		return unauthenticatedFrameMax, "without a login: " + signInAdvice
 	case key == kmsg.Produce.Int16():
-		return int(c.server.cfg.MessageBus.MaxMessageSize), "by message_bus.max_message_size"
+		return c.server.cfg.ProduceRequestLimit().Bytes, "by message_bus.max_message_size and the memory of the node"
 	}
 	return plainFrameMax, "at most: split it into smaller requests"
 }
@@ -173,6 +173,9 @@ type frameReservation struct{ own, shared int64 }
 func (c *connection) reserveFrame(r *request, size int) error {
 	if c.isFree(size) {
 		return nil
+	}
+	if r.production != nil {
+		size = frameMemory(size)
 	}
 	s := c.server
 	own, shared := min(int64(size), int64(s.cfg.Limits.BytesPerConnection)), min(int64(size), s.reservationMax)
@@ -277,7 +280,7 @@ func (c *connection) write(r *request, response kmsg.Response) error {
 		return c.writeFrame(r.encoded(frame))
 	}
 	if n := transport.TryWrite(c.socket, frame); n < len(frame) { // Only a write that waits needs a deadline, and can stall.
-		return c.writeFrame(net.Buffers{frame[n:]}, len(frame))
+		return c.writeFrame(net.Buffers{frame[n:]}, cap(frame))
 	}
 	return nil
 }

@@ -204,7 +204,8 @@ const oldProduce = "message formats older than Kafka 0.11 are not supported; if 
 func checkProduce(r *request, q *kmsg.ProduceRequest) (_ *kerr.Error, why string) {
 	switch quotas := &r.quotas; {
 	case r.oversize > 0:
-		why = fmt.Sprintf("the request has %d bytes, and may have %d by message_bus.max_message_size, whatever max.message.bytes says", r.oversize, int(r.server.cfg.MessageBus.MaxMessageSize))
+		limit := r.server.cfg.ProduceRequestLimit()
+		why = fmt.Sprintf("the request has %d bytes, and may have %d, whatever max.message.bytes says; %s", r.oversize, limit.Bytes, limit.Advice())
 		r.conn.Warn("the records of a Kafka producer are refused", slog.String("reason", why))
 		return kerr.MessageTooLarge, why
 	case q.Version < produceBatchesFrom:

@@ -117,6 +117,9 @@ func (p *parsedBatch) submit(maxWait time.Duration) bool {
 		}
 		d.leaveWindow()
 		d.refuseRecords(err)
+		if errors.Is(err, records.ErrTooLarge) {
+			*d.response.ErrorMessage += "; " + d.of.server.cfg.BatchLimit().Advice()
+		}
 		return true
 	}
 	if !p.checkSchemas() {

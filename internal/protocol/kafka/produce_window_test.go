@@ -12,7 +12,7 @@ import (
 
 func TestBatchWaitsForADecoderOutsideItsWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		slots := compression.NewSlots[records.Decoder](func() func() { return func() {} })
+		slots := compression.NewSlots[records.Decoder](0, func() func() { return func() {} })
 		p := &production{request: request{server: &Server{data: &dataState{decoders: slots}}}, limited: t.Context()}
 		w := newWindows(1).of(0)
 		waiting, other := &parsedBatch{delivery: &delivery{of: p, deliveryState: deliveryState{window: w}}}, &delivery{of: p, deliveryState: deliveryState{window: w}}

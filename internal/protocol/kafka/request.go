@@ -9,6 +9,7 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/authn"
+	"galgo/internal/sys/buffer"
 )
 
 // request is a request that is being served.
@@ -27,10 +28,11 @@ type request struct {
 	api              *api
 	version          int16
 	correlation      int32
-	bare             bool         // neither request nor response has a header: see saslHandshake
-	body             kmsg.Request // its byte slices point into the frame: see newFrame
-	frame            *[]byte      // set if the frame is from bufferPools
-	oversize         int          // the size of a Produce request whose records were discarded: see readOversized
+	bare             bool           // neither request nor response has a header: see saslHandshake
+	body             kmsg.Request   // its byte slices point into the frame: see newFrame
+	frame            *[]byte        // set if the frame is from bufferPools
+	largeFrame       *buffer.Buffer // set if it is from buffer.Take
+	oversize         int            // the size of a Produce request whose records were discarded: see readOversized
 	serve            func(*request) kmsg.Response
 	production       *production // nil unless it is a Produce request
 	committing       *committing // nil unless it is an OffsetCommit

@@ -9,6 +9,7 @@ import (
 
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
+	"galgo/internal/sys/buffer"
 )
 
 // The write-ahead log has no copy of a batch that was written directly. The functions in this file
@@ -102,7 +103,7 @@ func openExtent(cfg *Config, p Extent) (disk.File, error) {
 // readStored reads a batch without decrypting it. The result has the spare capacity that the cipher
 // needs.
 func readStored(cfg *Config, f disk.File, p Extent) ([]byte, error) {
-	b := make([]byte, p.Size, p.Size+cipher.TagSize)
+	b := buffer.Make(int(p.Size) + cipher.TagSize)[:p.Size]
 	switch n, err := f.ReadAt(b, int64(p.Pos)); {
 	case n == len(b):
 		return b, nil

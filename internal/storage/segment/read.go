@@ -168,12 +168,16 @@ func (r *Reply) buffer(n int) []byte { return r.own(buffer.Take(n)) }
 
 // window is buffer for the next part of a file. While the reply is empty it releases the earlier buffers, because any number
 // of hidden batches may precede the first message.
-func (r *Reply) window(n int) []byte {
+func (r *Reply) window(n int) (b []byte) {
 	if r.Count == 0 {
 		r.releaseBuffers()
 	}
 	if r.Limiter != nil {
 		r.Limiter.WaitToLoad(n)
+	}
+	if r.Limiter != nil && n > windowMax {
+		buffer.WhenFree(n, func() { b = r.buffer(n) })
+		return b
 	}
 	return r.buffer(n)
 }
@@ -339,6 +343,10 @@ func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 		}
 		// A whole window for the last batch would double the reads of a scan.
 		w.readSize = min(w.readSize, max(p.bytes-r.Bytes, windowMin))
+		// The reply keeps a large batch already. It would keep the next one too, for a part of its messages or for none.
+		if r.Count > 0 && len(b) > windowMax && w.peekLength() > uint64(max(p.bytes-r.Bytes, windowMax)) {
+			return true, nil
+		}
 		// The next batch probably passes through too. It could not be divided, and would be read and verified for nothing.
 		if r.Count > 0 && batch.Batch(b).IsCompressed() && p.passesThrough(b) && w.nextLength() > uint64(max(p.bytes-r.Bytes, 0)) {
 			return true, nil

@@ -8,6 +8,7 @@ import (
 
 	"galgo/internal/message/batch"
 	"galgo/internal/storage/disk"
+	"galgo/internal/sys/buffer"
 )
 
 // Recover brings the files in line with the manifest that New was given, which is that of the checkpoint at op. The
@@ -201,7 +202,7 @@ func (r *recovery) checkBeyond(f namedFile, pos, next, time uint64) error {
 	defer file.Close()
 	w := walker{
 		seg: newSegment(&r.st.cfg, f.Generation, f.Base, f.Edition), file: file, partition: uint64(r.st.cfg.Partition), pos: pos, end: f.size, next: next, time: time,
-		encryptor: r.st.cfg.encryptor(f.Generation), readSize: batch.HeaderSize, buffer: func(n int) []byte { return make([]byte, n) },
+		encryptor: r.st.cfg.encryptor(f.Generation), readSize: batch.HeaderSize, buffer: buffer.Make,
 	}
 	b, _, err := w.record()
 	if _, corrupt := errors.AsType[*CorruptionError](err); err != nil && !corrupt {

@@ -8,6 +8,7 @@ import (
 
 	"galgo/internal/message/batch"
 	"galgo/internal/storage/cipher"
+	"galgo/internal/sys/buffer"
 )
 
 // Bounds, in bytes, of one read of a .log file.
@@ -77,6 +78,21 @@ func (w *walker) nextLength() uint64 {
 		return 0
 	}
 	head, _ := peekRecord(w.window[w.pos-w.at:])
+	return head.length
+}
+
+// peekLength is nextLength, but reads the header if necessary, and without a window. It returns 0 after an error.
+func (w *walker) peekLength() uint64 {
+	length := w.nextLength()
+	if length > 0 || w.end-w.pos < batch.HeaderSize {
+		return length
+	}
+	header := make([]byte, batch.HeaderSize)
+	n, _ := w.file.ReadAt(header, int64(w.pos))
+	if n < len(header) {
+		return 0
+	}
+	head, _ := peekRecord(header)
 	return head.length
 }
 
@@ -181,7 +197,8 @@ func reusedBuffer() func(n int) []byte {
 	var window []byte
 	return func(n int) []byte {
 		if cap(window) < n {
-			window = make([]byte, n)
+			window = nil // so that there is room for the next
+			window = buffer.Make(n)
 		}
 		return window[:n]
 	}

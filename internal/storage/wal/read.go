@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"galgo/internal/storage/cipher"
+	"galgo/internal/sys/buffer"
 	"galgo/internal/vsr"
 )
 
@@ -132,7 +133,7 @@ func (l *Log) decryptRead(r *frame, payload []byte) ([]byte, error) {
 
 // readFrame reads a frame and size bytes of its payload, and verifies the frame.
 func readFrame(f *file, at location, size uint32) (frame, []byte, error) {
-	b := make([]byte, frameSize+int(size))
+	b := buffer.Make(frameSize + int(size))
 	if n, err := f.f.ReadAt(b, at.offset()); n < len(b) {
 		if err == nil || err == io.EOF {
 			err = io.ErrUnexpectedEOF

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"galgo/internal/storage/cipher"
+	"galgo/internal/sys/buffer"
 	"galgo/internal/vsr"
 )
 
@@ -44,7 +45,7 @@ func (w *window) bytes(f *file, off, n int64) ([]byte, error) {
 		w.buf = windowBuffers.Get().(*[windowSize]byte)[:]
 	}
 	if int64(cap(w.buf)) < want {
-		w.buf = make([]byte, want)
+		w.buf = buffer.Make(int(want))
 	}
 	w.buf = w.buf[:want]
 	w.f, w.at = f, off

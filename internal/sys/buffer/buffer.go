@@ -51,12 +51,12 @@ func Reuses(size int) bool { return size <= sizeMax && (size >= sizeMin || size 
 // Take returns size bytes with any content, and their Buffer, which the caller holds.
 func Take(size int) ([]byte, *Buffer) {
 	if !Reuses(size) {
-		return make([]byte, size), nil
+		return Make(size), nil
 	}
 	class, capacity := classOf(size)
 	b, _ := free[class].Get().(*Buffer)
 	if b == nil {
-		b = &Buffer{bytes: make([]byte, capacity), class: int32(class)}
+		b = &Buffer{bytes: Make(capacity), class: int32(class)}
 	}
 	b.holders.Store(1)
 	return b.bytes[:size:size], b
@@ -69,6 +69,7 @@ func Join(parts ...[]byte) ([]byte, *Buffer) {
 		size += len(part)
 	}
 	if !Reuses(size) {
+		MakeRoom(size)
 		return bytes.Join(parts, nil), nil // Unlike make, it does not clear the memory first.
 	}
 	joined, b := Take(size)

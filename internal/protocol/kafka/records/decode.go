@@ -146,11 +146,11 @@ func (d *Decoder) measureRecords(limit int) error {
 }
 
 func tooLarge(limit int) error {
-	return fmt.Errorf("%w: without compression it takes more than %d bytes; send less at a time, or raise message_bus.max_message_size if it is below 64 MiB", ErrTooLarge, limit)
+	return fmt.Errorf("%w: without compression it takes more than %d bytes", ErrTooLarge, limit)
 }
 
 func recordTooLarge(index int32, limit int) error {
-	return refuseRecord(ErrTooLarge, index, "alone takes more than %d bytes without compression; make it smaller, or raise message_bus.max_message_size if it is below 64 MiB", limit)
+	return refuseRecord(ErrTooLarge, index, "alone takes more than %d bytes without compression", limit)
 }
 
 // Build appends the measured records to b as a batch, and allocates it if b is nil. Message ids are derived from seed

@@ -18,7 +18,7 @@ type Style struct {
 	AsProduced bool  // each batch keeps the codec that its producer used, instead of Codec
 	AppendTime bool  // records have the server's time, not the producer's
 	Base       int64 // is added to all offsets
-	Share      bool  // records that are stored as Kafka encodes them may go to Encoder.Shared instead of being copied
+	Share      bool  // records that are stored as Kafka encodes them, and large values, may go to Encoder.Shared instead of being copied
 
 	// From and To, unless To is 0, are the stored offsets that the client wants, without To itself. A batch that is stored as
 	// uncompressed records is cut to them.
@@ -55,6 +55,9 @@ const joinBelow = 64 << 10
 // shareFrom is the size from which a copy costs more than another piece in a write.
 const shareFrom = 4 << 10
 
+// shareValueFrom is shareFrom for a value, which divides its batch into two more pieces.
+const shareValueFrom = 256 << 10
+
 // Shared is a part of a chunk that belongs at a position of an Encoder's output.
 type Shared struct {
 	At      int
@@ -71,6 +74,7 @@ type Encoder struct {
 	// State of the record batch being written.
 	base, last, count int64
 	baseTime, maxTime int64
+	sharesValues      bool
 }
 
 // Append appends record batches with all messages of the chunks. plain is their size without compression.
@@ -98,6 +102,8 @@ func (e *Encoder) Append(b []byte, chunks [][]byte, style Style) (_ []byte, plai
 			s.Codec = producedWith(batch.Frame(frames))
 		}
 		b, e.count = append(b, make([]byte, HeaderSize)...), 0
+		before := len(e.Shared)
+		e.sharesValues = s.Share && s.Codec == compression.None
 		b, chunks = e.appendStored(b, chunks, s)
 		for len(chunks) > 0 && len(b)-start < joinBelow && e.joins(chunks, s) {
 			b, chunks = e.appendStored(b, chunks, s)
@@ -107,9 +113,29 @@ func (e *Encoder) Append(b []byte, chunks [][]byte, style Style) (_ []byte, plai
 			e.scratch = s.Codec.Compress(e.scratch[:0], b[start+HeaderSize:])
 			b = append(b[:start+HeaderSize], e.scratch...)
 		}
-		e.writeHeader(b[start:], nil, s)
+		e.sharesValues = false
+		if len(e.Shared) > before {
+			plain += e.writeHeaderAround(b, start, e.Shared[before:], s)
+		} else {
+			e.writeHeader(b[start:], nil, s)
+		}
 	}
 	return b, plain
+}
+
+// writeHeaderAround is writeHeader for the batch from start on, whose shared values are not in b. It returns their size.
+func (e *Encoder) writeHeaderAround(b []byte, start int, values []Shared, s Style) (size int) {
+	at := start + HeaderSize
+	header := b[start:at]
+	e.writeHeader(header, nil, s)
+	sum := be.Uint32(header[atCRC:])
+	for _, v := range values {
+		sum = crc32.Update(crc32.Update(sum, castagnoli, b[at:v.At]), castagnoli, v.Records)
+		at, size = v.At, size+len(v.Records)
+	}
+	be.PutUint32(header[atCRC:], crc32.Update(sum, castagnoli, b[at:]))
+	be.PutUint32(header[atLength:], uint32(len(b)-start+size-atLeaderEpoch))
+	return size
 }
 
 // Prepare sets the memos of the style, so that Append need not read the records that it shares.
@@ -243,7 +269,13 @@ func (e *Encoder) appendRecord(b []byte, timeDelta int64, value []byte) []byte {
 	}
 	b = append(binary.AppendVarint(b, int64(size)), 0)
 	b = binary.AppendVarint(binary.AppendVarint(b, timeDelta), e.last-e.base)
-	b = appendBytes(appendBytes(b, r.Key), value)
+	b = appendBytes(b, r.Key)
+	if len(value) >= shareValueFrom && e.sharesValues {
+		b = binary.AppendVarint(b, int64(len(value)))
+		e.Shared = append(e.Shared, Shared{len(b), value})
+	} else {
+		b = appendBytes(b, value)
+	}
 	b = binary.AppendVarint(b, int64(len(r.Headers)))
 	for _, h := range r.Headers {
 		b = appendBytes(appendBytes(b, h.Name), h.Value)
