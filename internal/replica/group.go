@@ -107,6 +107,8 @@ type Group[R any] struct {
 	beginning bool      // the group neither sends nor receives yet; see Begin
 	lags      bool      // it is counted in Replication.Lagging
 	dormant   bool      // the core gets no ticks before the first Resume, so that thousands of groups do not start at once
+	shed      bool      // some of recovered have left their body in the log
+	halted    bool      // such a body cannot be read, and the node stops
 	gone      bool      // the group was removed, and its core gets no more input
 
 	transfer   Transfer
@@ -143,6 +145,7 @@ func NewGroup[R any](h *Host, cfg GroupConfig, machine StateMachine[R]) *Group[R
 func (g *Group[R]) Start(log *Replay, from vsr.Recovered, a membership.Assignment) {
 	m := log.Membership.Or(g.machine.Membership())
 	g.recovered, g.members, g.beginning = log.rest, ownMembersOf(m, g.self), from.Fresh
+	g.shed = log.shed
 	g.rawCore = vsr.New(g.coreConfig(m), log.recovered(from))
 	g.reporter.startFrom(g.rawCore.View())
 	g.assign(a, membership.NodeSet{})
@@ -355,7 +358,7 @@ func (g *Group[R]) Turn() []Applied[R] {
 	clear(g.applied) // an idle group must not keep batches in memory
 	g.applied = g.applied[:0]
 	g.Resume()
-	for g.dirty && !g.gone && !g.beginning {
+	for g.dirty && !g.gone && !g.beginning && !g.halted {
 		g.dirty = false
 		r := g.Core().Ready()
 		g.store(&r)
@@ -465,12 +468,16 @@ func (g *Group[R]) refuseWaiters(from, to int, code galgo.Code) {
 func (g *Group[R]) commit(c *vsr.Committed) {
 	p := c.Prepare
 	if p == nil && len(g.recovered) > 0 {
-		p = g.recovered[0]
+		p = g.withBody(g.recovered[0])
+	}
+	if g.halted {
+		return
 	}
 	if p == nil || p.Op != c.Op || p.Identity != c.Identity {
 		panic(fmt.Sprintf("replica: group %d: op %d is committed as %v, but that prepare is not in memory; this is a bug in galgo", g.id, c.Op, c.Identity))
 	}
 	if len(g.recovered) > 0 && g.recovered[0].Op == c.Op {
+		g.recovered[0] = nil // The array would keep the body.
 		g.recovered = g.recovered[1:]
 	}
 	result := g.machine.Apply(p)
@@ -533,9 +540,11 @@ func (g *Group[R]) removed() bool { return g.gone }
 func (g *Group[R]) Uncommitted(visit func(*vsr.Prepare)) {
 	g.Core().Uncommitted(func(h *vsr.Header, p *vsr.Prepare) {
 		if p == nil {
-			p = g.recovered[h.Op-g.recovered[0].Op]
+			p = g.withBody(g.recovered[h.Op-g.recovered[0].Op])
 		}
-		visit(p)
+		if p != nil {
+			visit(p)
+		}
 	})
 }
 

@@ -18,6 +18,7 @@ type Replay struct {
 	Membership *vsr.Membership
 	rest       []*vsr.Prepare
 	holes      map[vsr.Op]string // the ops of rest whose body is corrupt, and the file of each
+	shed       bool              // some of rest have left their body in the log; see ReplayConfig.Sheds
 }
 
 // recovered completes the VSR core's initial state with the ops of the log.
@@ -47,6 +48,9 @@ type ReplayConfig struct {
 	KeepHoles bool
 	// CorruptFile returns the corrupt file that an error of Log.Read names, or "". See CorruptLogFile.
 	CorruptFile func(error) string
+	// Sheds, if set, says which of the ops that are not applied leave their body in the log until it is needed. The last op of
+	// each group is among those, so their bodies together may be far larger than the memory.
+	Sheds func(*vsr.Prepare) bool
 }
 
 // read returns an op of the log, or only its header if the op becomes a hole.
@@ -88,6 +92,9 @@ func ReplayLog(cfg ReplayConfig, apply func(*vsr.Prepare)) (Replay, error) {
 		}
 		r.Head = p.Header
 		if op > known || len(r.holes) > 0 {
+			if cfg.Sheds != nil && len(r.holes) == 0 && cfg.Sheds(&p) {
+				p, r.shed = vsr.Prepare{Header: p.Header}, true
+			}
 			r.rest = append(r.rest, &p)
 			continue
 		}
@@ -97,6 +104,34 @@ func ReplayLog(cfg ReplayConfig, apply func(*vsr.Prepare)) (Replay, error) {
 		r.Applied = p.Header
 	}
 	return r, nil
+}
+
+// ShedBytes returns the size of the bodies that the group has to read from its log when their ops are committed.
+func (g *Group[R]) ShedBytes() (bytes int64) {
+	if g.shed {
+		for _, p := range g.recovered {
+			bytes += int64(p.Size) - int64(len(p.Body))
+		}
+	}
+	return bytes
+}
+
+// withBody returns a recovered op with its body. If that was shed and cannot be read again, it stops the group and the node, and
+// returns nil. The next start then treats the op like any other that is corrupt.
+func (g *Group[R]) withBody(p *vsr.Prepare) *vsr.Prepare {
+	if !g.shed || len(p.Body) == int(p.Size) {
+		return p
+	}
+	whole, err := g.log.Read(g.id, p.Op)
+	if err == nil && whole.Identity != p.Identity {
+		err = fmt.Errorf("the log has %v, want %v", whole.Identity, p.Identity)
+	}
+	if err != nil {
+		g.halted = true
+		g.host.cfg.Fail(fmt.Errorf("read op %d of group %d, which was intact at the start: %w; check the disk, and start the node again", p.Op, g.id, err))
+		return nil
+	}
+	return &whole
 }
 
 // checkReach returns an error unless the log continues the checkpoint. It returns the group's last

@@ -42,7 +42,9 @@ type Config struct {
 	// those of the whole shard.
 	TailBytes  int
 	TailsBytes int64
-	Files      *segment.FileCache
+	// RecoveredBytes limits the batches that wait in memory for their commit after a start, if it is more than TailsBytes.
+	RecoveredBytes int64
+	Files          *segment.FileCache
 	// UnsyncedMax is the number of segments with unsynced writes above which a checkpoint is
 	// due, because each keeps two files open. At twice as many, every write is synced. 0 means no limit.
 	UnsyncedMax int

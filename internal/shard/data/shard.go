@@ -56,12 +56,13 @@ type Shard struct {
 	Tier        *Tier
 
 	// Writing batches to disk.
-	bodies   *bodyStore
-	direct   *directWrites
-	segments *segmentWriter
-	memory   *tailCache
-	ckpt     *checkpointer
-	Eraser   *Eraser
+	bodies    *bodyStore
+	direct    *directWrites
+	segments  *segmentWriter
+	memory    *tailCache
+	recovered recoveredOps
+	ckpt      *checkpointer
+	Eraser    *Eraser
 
 	// Detection and repair of corruption, and checkpoint transfer.
 	peers       *rangeClient
@@ -147,6 +148,7 @@ func (d *Shard) Turn() {
 		}
 	}
 	d.memory.evict()
+	d.recovered.endTurn()
 	d.ckpt.turn()
 	d.writer.Flush()
 }
@@ -335,6 +337,7 @@ func (d *Shard) Deliver(msg membership.Frame) {
 	case msg.Kind.AboutRange():
 		d.deliverRange(msg)
 	case g != nil && d.resumer.sheds(g, &msg):
+	case g != nil && d.postpones(g):
 	case g != nil && carriesMessages(msg.Prepare):
 		d.cfg.takeMessages(g, &msg)
 	case g != nil && msg.Kind == vsr.MessageChunk:
