@@ -75,7 +75,17 @@ func (c *cluster) start(i int, replace bool) {
 func (c *cluster) startOn(i int, d disk.Disk, replace bool) error {
 	c.boot++
 	w := &world{t: c.t, disk: d, rng: rand.New(rand.NewPCG(uint64(i), c.boot)), now: 1_000_000 + c.boot*1000, patience: 4}
-	e, err := Open(d, Options{
+	e, err := Open(d, c.options(i, w, replace))
+	if err != nil {
+		return err
+	}
+	w.engine = e
+	c.nodes[i], c.lives[i] = w, c.boot
+	return nil
+}
+
+func (c *cluster) options(i int, w *world, replace bool) Options {
+	return Options{
 		Members: groups.NewMembers(metadata.Home{}, c.cfg.ConsumerGroup.RebalancingTimeout),
 		Keys:    keysOf(i),
 		Config:  c.cfg, Clock: w, Random: w.rng.Uint64, Tails: worldTails, SegmentFiles: 64, UnsyncedSegments: 64, SyncApart: worldApart,
@@ -88,13 +98,7 @@ func (c *cluster) startOn(i int, d disk.Disk, replace bool) error {
 		},
 		Fail: func(err error) { w.failed = errors.Join(w.failed, err) },
 		Note: func(msg string, args ...any) { c.t.Log(append([]any{i, msg}, args...)...) },
-	})
-	if err != nil {
-		return err
 	}
-	w.engine = e
-	c.nodes[i], c.lives[i] = w, c.boot
-	return nil
 }
 
 func (c *cluster) kill(i int) {

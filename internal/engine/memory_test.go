@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"galgo"
@@ -42,5 +44,40 @@ func TestTailsOfManyPartitionsAreBoundedTogether(t *testing.T) {
 		if got, err := w.poll(w.group("s", "t", p), 0); err != nil || len(got) != 1 || len(got[0]) != payload {
 			t.Fatalf("partition %d: %d messages, %v", p, len(got), err)
 		}
+	}
+}
+
+// The last batch of each partition waits for its commit after a kill. Together they exceed the memory, so most stay in the log.
+func TestBatchesThatAStartLeavesInTheLogAreAppliedWhole(t *testing.T) {
+	const topics, payload = 60, 200 << 10
+	c := newCluster(t, 3, worldConfig())
+	admin, groupOf := c.begin()
+	var all []uint64
+	for i := range topics {
+		c.createTopic(admin, fmt.Sprint(i))
+		all = append(all, groupOf(fmt.Sprint(i), 0))
+		c.send(all[i], big("x", payload))
+		c.all(all[i], 1)
+	}
+	for i := range c.nodes {
+		c.kill(i)
+	}
+
+	in, _, err := Survey(c.disks[0], c.options(0, &world{t: t, rng: rand.New(rand.NewPCG(1, 1))}, false))
+	if err != nil || len(in.Partitions) != topics {
+		t.Fatalf("a recovery finds %d partitions: %v", len(in.Partitions), err)
+	}
+	for _, p := range in.Partitions {
+		if p.NextOffset != 1 {
+			t.Errorf("a recovery finds %d messages in group %d", p.NextOffset, p.Group)
+		}
+	}
+
+	for i := range c.nodes {
+		c.start(i, false)
+	}
+	for _, group := range all {
+		c.all(group, 1)
+		c.equal(group, []string{big("x", payload)})
 	}
 }

@@ -20,6 +20,7 @@ type Audit struct {
 
 	log    *wal.Log
 	rest   []*vsr.Prepare // the ops after Applied, in order
+	unshed func(*vsr.Prepare) (*vsr.Prepare, error)
 	redo   func(*vsr.Prepare)
 	encode func() []byte
 }
@@ -29,7 +30,7 @@ type Audit struct {
 func (g *Group[R]) Audit(base vsr.Header, encode func() []byte) *Audit {
 	a := &Audit{
 		Group: g.id, Incarnation: g.incarnation, State: g.Core().View(), Base: base, Self: g.self, Members: g.members.List,
-		log: g.log, rest: g.recovered, redo: func(p *vsr.Prepare) { g.machine.Apply(p) }, encode: encode,
+		log: g.log, rest: g.recovered, unshed: g.unshed, redo: func(p *vsr.Prepare) { g.machine.Apply(p) }, encode: encode,
 	}
 	a.Applied = a.headOf(g.Core().CommitMin())
 	return a
@@ -78,7 +79,10 @@ func (a *Audit) Advance(op vsr.Op, identity vsr.Identity) (bool, error) {
 	if len(a.rest) == 0 || a.rest[0].Op != op || a.rest[0].Identity != identity {
 		return false, nil
 	}
-	p := a.rest[0]
+	p, err := a.unshed(a.rest[0])
+	if err != nil {
+		return false, err
+	}
 	a.rest = a.rest[1:]
 	if err := redo(p, a.redo); err != nil {
 		return false, fmt.Errorf("%w: group %d op %d, operation %d: %w", ErrOperationUnknown, a.Group, op, p.Operation, err)

@@ -107,8 +107,8 @@ type Group[R any] struct {
 	beginning bool      // the group neither sends nor receives yet; see Begin
 	lags      bool      // it is counted in Replication.Lagging
 	dormant   bool      // the core gets no ticks before the first Resume, so that thousands of groups do not start at once
-	shed      bool      // some of recovered have left their body in the log
-	halted    bool      // such a body cannot be read, and the node stops
+	lastShed  vsr.Op    // see Replay
+	halted    bool      // the body of an op that was shed cannot be read, and the node stops
 	gone      bool      // the group was removed, and its core gets no more input
 
 	transfer   Transfer
@@ -145,7 +145,7 @@ func NewGroup[R any](h *Host, cfg GroupConfig, machine StateMachine[R]) *Group[R
 func (g *Group[R]) Start(log *Replay, from vsr.Recovered, a membership.Assignment) {
 	m := log.Membership.Or(g.machine.Membership())
 	g.recovered, g.members, g.beginning = log.rest, ownMembersOf(m, g.self), from.Fresh
-	g.shed = log.shed
+	g.lastShed = log.lastShed
 	g.rawCore = vsr.New(g.coreConfig(m), log.recovered(from))
 	g.reporter.startFrom(g.rawCore.View())
 	g.assign(a, membership.NodeSet{})

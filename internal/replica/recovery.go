@@ -64,7 +64,12 @@ func Survey[R any](g *Group[R], applied vsr.Header) (Copy, error) {
 		if holes > 0 && p.Op >= firstHole {
 			continue
 		}
-		if err := redo(p, func(p *vsr.Prepare) { g.machine.Apply(p) }); err != nil {
+		whole, err := g.unshed(p)
+		if err != nil {
+			return c, err
+		}
+		err = redo(whole, func(p *vsr.Prepare) { g.machine.Apply(p) })
+		if err != nil {
 			return c, fmt.Errorf("%w: group %d op %d, operation %d: %w", ErrOperationUnknown, g.id, p.Op, p.Operation, err)
 		}
 		c.End = p.Op

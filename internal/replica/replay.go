@@ -18,7 +18,7 @@ type Replay struct {
 	Membership *vsr.Membership
 	rest       []*vsr.Prepare
 	holes      map[vsr.Op]string // the ops of rest whose body is corrupt, and the file of each
-	shed       bool              // some of rest have left their body in the log; see ReplayConfig.Sheds
+	lastShed   vsr.Op            // the last of rest that has left its body in the log, or 0; see ReplayConfig.Sheds
 }
 
 // recovered completes the VSR core's initial state with the ops of the log.
@@ -93,7 +93,7 @@ func ReplayLog(cfg ReplayConfig, apply func(*vsr.Prepare)) (Replay, error) {
 		r.Head = p.Header
 		if op > known || len(r.holes) > 0 {
 			if cfg.Sheds != nil && len(r.holes) == 0 && cfg.Sheds(&p) {
-				p, r.shed = vsr.Prepare{Header: p.Header}, true
+				p, r.lastShed = vsr.Prepare{Header: p.Header}, op
 			}
 			r.rest = append(r.rest, &p)
 			continue
@@ -108,30 +108,38 @@ func ReplayLog(cfg ReplayConfig, apply func(*vsr.Prepare)) (Replay, error) {
 
 // ShedBytes returns the size of the bodies that the group has to read from its log when their ops are committed.
 func (g *Group[R]) ShedBytes() (bytes int64) {
-	if g.shed {
-		for _, p := range g.recovered {
+	for _, p := range g.recovered {
+		if p.Op <= g.lastShed {
 			bytes += int64(p.Size) - int64(len(p.Body))
 		}
 	}
 	return bytes
 }
 
-// withBody returns a recovered op with its body. If that was shed and cannot be read again, it stops the group and the node, and
-// returns nil. The next start then treats the op like any other that is corrupt.
-func (g *Group[R]) withBody(p *vsr.Prepare) *vsr.Prepare {
-	if !g.shed || len(p.Body) == int(p.Size) {
-		return p
+// unshed returns a recovered op with its body, which it reads again if that was shed. Nothing may apply one without it.
+func (g *Group[R]) unshed(p *vsr.Prepare) (*vsr.Prepare, error) {
+	if p.Op > g.lastShed || len(p.Body) == int(p.Size) { // A hole lacks its body too, but none precedes an op that was shed.
+		return p, nil
 	}
 	whole, err := g.log.Read(g.id, p.Op)
 	if err == nil && whole.Identity != p.Identity {
 		err = fmt.Errorf("the log has %v, want %v", whole.Identity, p.Identity)
 	}
 	if err != nil {
-		g.halted = true
-		g.host.cfg.Fail(fmt.Errorf("read op %d of group %d, which was intact at the start: %w; check the disk, and start the node again", p.Op, g.id, err))
-		return nil
+		return nil, fmt.Errorf("read op %d of group %d, which was intact at the start: %w; check the disk, and start again", p.Op, g.id, err)
 	}
-	return &whole
+	return &whole, nil
+}
+
+// withBody is unshed for a running group. After a failure it stops the group and the node, and returns nil. The next start then
+// treats the op like any other that is corrupt.
+func (g *Group[R]) withBody(p *vsr.Prepare) *vsr.Prepare {
+	whole, err := g.unshed(p)
+	if err != nil {
+		g.halted = true
+		g.host.cfg.Fail(err)
+	}
+	return whole
 }
 
 // checkReach returns an error unless the log continues the checkpoint. It returns the group's last
