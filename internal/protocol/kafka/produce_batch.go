@@ -118,7 +118,11 @@ func (p *parsedBatch) submit(maxWait time.Duration) bool {
 		d.leaveWindow()
 		d.refuseRecords(err)
 		if errors.Is(err, records.ErrTooLarge) {
-			*d.response.ErrorMessage += "; " + d.of.server.cfg.BatchLimit().Advice()
+			advice := "; " + d.of.server.cfg.BatchLimit().Advice()
+			*d.response.ErrorMessage += advice
+			for _, record := range d.response.ErrorRecords { // Java shows these in place of the other.
+				*record.ErrorMessage += advice
+			}
 		}
 		return true
 	}
