@@ -211,6 +211,8 @@ func (c *copying) plan(view *metadata.View) (p plan) {
 			delete(old, sum)
 			p.omissions = append(p.omissions, keptDenial(b))
 		case c.orphanUnder(b) != "":
+			whose, _ := c.userClaim(b) // Without it the denial would stay for good, as that of a user who has left.
+			delete(old, whose)
 			delete(old, sum)
 			p.omissions = append(p.omissions, keptForOrphan(b, c.orphanUnder(b)))
 		case b.Deny:

@@ -57,8 +57,17 @@ func (f *finished) omitLeftOut(plan *schemacopy.Plan) {
 	if f.IsPartial {
 		f.omitAll("the login may not read every subject, and a record may need any; at the source, run galgo acl add USER read --subject '*', or give --without schemas")
 	}
+	// A reference needs the version under its own name, so then a stand-in is no way out.
+	recordsWait := slices.ContainsFunc(plan.Conflicts, func(n schemacopy.Note) bool { return n.Undecodable })
 	for _, note := range plan.Conflicts {
-		f.omit(note, "")
+		switch {
+		case note.Undecodable, note.HasStandIn && recordsWait:
+			f.omit(note, "; delete what is in its way here with galgo schema delete, and again with --permanent, or give --without schemas if the copied records need none")
+		case note.HasStandIn:
+			f.omit(note, "; its records are decoded all the same. If its producers cannot register it, delete the subject here, but not permanently")
+		default:
+			f.omit(note, "")
+		}
 	}
 	for _, note := range f.Unsupported {
 		f.omit(note, ", which galgo does not support; the rest is copied")
@@ -68,11 +77,6 @@ func (f *finished) omitLeftOut(plan *schemacopy.Plan) {
 func (f *finished) omit(note schemacopy.Note, suffix string) {
 	o := adminapi.MirrorOmission{
 		Kind: "schema", Name: cmp.Or(note.Subject, ":.:"), Misread: note.Undecodable, Essential: note.Undecodable || note.HasStandIn,
-	}
-	if note.HasStandIn {
-		suffix = "; its records are decoded all the same. If its producers cannot register it, delete the subject here, but not permanently"
-	} else if o.Essential {
-		suffix = "; delete what is in its way here with galgo schema delete, and again with --permanent, or give --without schemas if the copied records need none"
 	}
 	o.Reason = note.Text + suffix
 	if note.Undecodable {

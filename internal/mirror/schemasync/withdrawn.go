@@ -42,8 +42,8 @@ func findWithdrawn(here *metadata.View, m *mirrors.Mirror, from *schemacopy.Sour
 	return withdrawn
 }
 
-// withdraw takes each version as far as the registry allows. One that is referred to, or whose topic is protected, stays, and the
-// comparison then reports a version that needs its number.
+// withdraw takes each version as far as the registry allows. One that has or is a reference, or whose topic is protected,
+// stays, and the comparison then reports a version that needs its number.
 func (t target) withdraw(ctx context.Context, versions []*subjects.Version) error {
 	for _, v := range versions {
 		err := t.moveToStandIn(ctx, v)
@@ -66,7 +66,7 @@ func (t target) moveToStandIn(ctx context.Context, v *subjects.Version) error {
 	if !v.Deleted {
 		err = t.Delete(ctx, deletion)
 	}
-	if err != nil {
+	if err != nil || len(schema.References) > 0 { // Its stand-in would keep what it refers to from ever being deleted.
 		return err
 	}
 	schema.Subject = subject
