@@ -45,7 +45,7 @@ func (c *Config) RecoveredMemory() ByteSize { return c.Memory / tailsFraction }
 // QueuesMemory is the size of the queues of all shards from which each queue has only a share.
 func (c *Config) QueuesMemory() ByteSize { return c.memory() / queuesFraction }
 
-// BatchLimit returns the limit on a batch from a producer. Reads, replication and mirrors are not bound by it, because a larger
+// BatchLimit returns the limit on a batch from a producer or a mirror. Reads and replication are not bound by it, because a larger
 // node may have stored more.
 func (c *Config) BatchLimit() SizeLimit { return c.orFrame(c.BatchMemory()) }
 

@@ -120,10 +120,10 @@ var table = map[string]row{
 	// Backups.
 	"internal/backup": {internal: own(". api/adminapi api/topicname backend backup/archive message/batch sys/clock cluster/peer vsr/membership metadata/... partition api/permission replica storage/cipher storage/objstore storage/space vsr"), external: []string{xxh3},
 		why: "it copies the state of the local replicas to a store, and runs unchanged in the simulator"},
-	"internal/tier": {internal: own(". backup/archive cluster/peer message/batch message/compression metadata/... partition storage/objstore storage/space sys/clock vsr/membership"),
+	"internal/tier": {internal: own(". backup/archive cluster/peer message/batch message/compression metadata/... partition storage/objstore storage/space sys/buffer sys/clock vsr/membership"),
 		why: "it moves segments between replicas and the store, in the server and in the simulator"},
 	"internal/tier/cache": {internal: own("backup/archive partition storage/objstore sys/clock"), why: "it loads what cold reads need, and knows no reader"},
-	"internal/backup/archive": {internal: own(". message/batch sys/clock partition partition/queue storage/cipher storage/objstore"), external: []string{xxh3, "github.com/klauspost/compress"},
+	"internal/backup/archive": {internal: own(". message/batch sys/buffer sys/clock partition partition/queue storage/cipher storage/objstore"), external: []string{xxh3, "github.com/klauspost/compress"},
 		why: "it is the format of backups, which commands read without a cluster"},
 
 	// Mirrors.

@@ -11,6 +11,7 @@ import (
 	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
 	"galgo/internal/partition"
+	"galgo/internal/sys/buffer"
 	"galgo/internal/sys/clock"
 )
 
@@ -122,7 +123,7 @@ func (f *file) asSource(m *archive.Map) source {
 		return func(i int) ([]byte, error) {
 			k := m.Blocks[i]
 			if batches = batches[:0]; uint64(cap(batches)) < k.Bytes {
-				batches = make([]byte, 0, max(k.Bytes, m.Layout.BlockSize()))
+				batches = buffer.Make(int(max(k.Bytes, m.Layout.BlockSize())))[:0]
 			}
 			err := f.read(ctx, k.Position, k.First, k.Position+k.Bytes, func(b batch.Batch) { batches = append(batches, b...) })
 			return batches, err

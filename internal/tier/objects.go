@@ -9,6 +9,7 @@ import (
 	"galgo/internal/backup/archive"
 	"galgo/internal/partition"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/buffer"
 	"galgo/internal/sys/clock"
 )
 
@@ -28,20 +29,20 @@ func newBuffers(c clock.Clock, l partition.UploadLayout) *buffers {
 }
 
 // with calls use with a buffer of n bytes, and counts as much again for each further copy that use makes.
-func (b *buffers) with(ctx context.Context, n, copies uint64, use func(buffer []byte) error) error {
+func (b *buffers) with(ctx context.Context, n, copies uint64, use func([]byte) error) error {
 	if err := b.room.Acquire(ctx, n*(1+copies)); err != nil {
 		return err
 	}
 	defer b.room.Release(n * (1 + copies))
 	if n > b.size || n < b.size/2 {
-		return use(make([]byte, n))
+		return use(buffer.Make(int(n)))
 	}
-	buffer, ok := b.pool.Get().(*[]byte)
+	pooled, ok := b.pool.Get().(*[]byte)
 	if !ok {
-		buffer = new(make([]byte, b.size))
+		pooled = new(buffer.Make(int(b.size)))
 	}
-	defer b.pool.Put(buffer)
-	return use(*buffer)
+	defer b.pool.Put(pooled)
+	return use(*pooled)
 }
 
 // objects are the map and the pieces of an upload, which the store may or may not have.
@@ -84,7 +85,7 @@ func (o objects) readPiece(ctx context.Context, n uint32, buffer []byte) ([][]by
 }
 
 // withBuffer calls use with the memory for a piece. Decrypted blocks are a copy.
-func (o objects) withBuffer(ctx context.Context, n uint32, copies uint64, use func(buffer []byte) error) error {
+func (o objects) withBuffer(ctx context.Context, n uint32, copies uint64, use func([]byte) error) error {
 	if o.series.Encrypted() {
 		copies++
 	}

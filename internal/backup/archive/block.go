@@ -8,6 +8,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"galgo/internal/storage/cipher"
+	"galgo/internal/sys/buffer"
 )
 
 // ErrCorrupt means that an object does not have the bytes that were written.
@@ -40,6 +41,7 @@ func (c blockCodec) place(position uint64) []byte { return le.AppendUint64([]byt
 
 // append appends a block to the start of the object.
 func (c blockCodec) append(object, content []byte) []byte {
+	buffer.MakeRoom(len(object) + len(content) - cap(object))
 	start := len(object)
 	place := c.place(uint64(start))
 	object = le.AppendUint32(object, 0)

@@ -172,6 +172,8 @@ func (f *fetcher) targetOf(c *partitionCopy) records.Target {
 	}
 }
 
+const tooLargeAdvice = "; a node takes up to message_bus.max_message_size, and a sixteenth of its memory"
+
 func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *source.Fetched) error {
 	if len(got.Records) == 0 {
 		return nil
@@ -186,6 +188,8 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 		switch {
 		case errors.Is(err, records.ErrCorrupt): // The next response may be whole.
 			return fmt.Errorf("at offset %d: %w", c.base+c.Next, err)
+		case errors.Is(err, records.ErrTooLarge):
+			return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Unreadable, Detail: err.Error() + tooLargeAdvice})
 		case err != nil:
 			return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Unreadable, Detail: err.Error()})
 		case len(run.Batches) == 0:

@@ -278,6 +278,9 @@ func TestACopyKeepsItsDenialWhenItsOriginalGoes(t *testing.T) {
 		slices.Sort(topics)
 		return strings.Join(topics, " ")
 	}
+	for _, c := range []*client.Client{s.there, s.here} {
+		s.check(c.CreateUser(ctx, client.UserSpec{Name: "eve", Password: "password"}))
+	}
 	s.check(s.there.Admin().AddACLs(ctx, denials...))
 	s.check(s.admin.CreateMirror(ctx, s.request))
 	s.awaitPoint()
@@ -293,6 +296,8 @@ func TestACopyKeepsItsDenialWhenItsOriginalGoes(t *testing.T) {
 		t.Errorf("the denials of %q are left", got)
 	}
 	s.to.Do("GET /v1/topics/renamed", "").Want(200, `"end_offset":0`) // The record is under the rights of the new name.
+	s.to.Do("DELETE /v1/topics/deleted", "").Want(204)
+	s.await("the denial goes with the copy", func() bool { return denied() == "recreated renamed" })
 }
 
 func TestAStandbyPutsAsideTheSchemasThatItsSourceHasDeletedPermanently(t *testing.T) {
@@ -333,6 +338,18 @@ func TestAStandbyPutsAsideTheSchemasThatItsSourceHasDeletedPermanently(t *testin
 	if id := s.register(s.here, "d"); id != ids[3] {
 		t.Errorf("the latest schema of the source has the id %d here, and %d there", id, ids[3])
 	}
+}
+
+func TestAMirrorStopsAtABatchThatItsNodeCannotHold(t *testing.T) {
+	t.Parallel()
+	s, ctx := newStandby(t, kafkatest.Start(t, func(c *config.Config) { c.Memory = 64 << 20 })), t.Context()
+	s.from.Topic("kafka", 1)
+	s.from.Topic("iggy", 1)
+	large := make([]byte, 5<<20)
+	s.check(s.from.Kafka(kgo.ProducerBatchMaxBytes(8<<20), kgo.ProducerBatchCompression(kgo.NoCompression())).ProduceSync(ctx, &kgo.Record{Topic: "kafka", Value: large}).First())
+	s.check(s.there.SendMessages(ctx, galgo.NamedID("kafka"), galgo.NamedID("iggy"), galgo.ToPartition(0), []galgo.Message{{Payload: large}}))
+	s.check(s.admin.CreateMirror(ctx, s.request))
+	s.await("both stops", func() bool { return strings.Count(fmt.Sprint(s.status().Topics), "a sixteenth of its memory") == 2 })
 }
 
 func TestAMirrorNeedsEachSchemaThatItsRecordsMayHave(t *testing.T) {

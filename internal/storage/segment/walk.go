@@ -198,7 +198,7 @@ func reusedBuffer() func(n int) []byte {
 	return func(n int) []byte {
 		if cap(window) < n {
 			window = nil // so that there is room for the next
-			window = buffer.Make(n)
+			buffer.WhenFree(n, func() { window = make([]byte, n) })
 		}
 		return window[:n]
 	}

@@ -9,6 +9,7 @@ import (
 	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
 	"galgo/internal/mirror/source"
+	"galgo/internal/sys/buffer"
 )
 
 const (
@@ -268,5 +269,5 @@ func (c *Copier) allocate(first int) {
 		}
 		next, rest = be.Uint64(rest)+uint64(be.Uint32(rest[atLastDelta:]))+1, rest[n:]
 	}
-	c.run.Batches = make([]byte, 0, max(size, first))
+	c.run.Batches = buffer.Make(max(size, first))[:0]
 }
