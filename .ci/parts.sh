@@ -13,7 +13,7 @@ race_shares=4 mutation_shares=6
 
 # The long tests include the short ones and more seeds, so --all leaves out the gate's tests.
 read -rd '' -a all_parts <<-END || true
-	format build lint tests/packages tests/processes tests/simulator tests/chart bench openapi console
+	format build lint tests/packages tests/processes tests/memory tests/simulator tests/chart bench openapi console
 	$(seq -f race/%g $race_shares)
 	upgrade/previous upgrade/older
 	$(echo kafka/{java,others,compare,programs} iggy/{python-new,python-old,rust-edge,rust-new,rust-old,others})
@@ -69,10 +69,12 @@ part_seeds() {
 }
 
 part_tests() {
-	local chart="'^Test(Chart|Pods)'" packages # These start Kubernetes' API server, or pods.
+	local chart='Chart|Pods' packages # These start Kubernetes' API server, or pods.
+	local memory='.*InLittleMemory|MessagesOfALargerNode'
 	case $1 in
-	processes) make test-all TESTS="-skip $chart ./test" ;;
-	chart) make test-all TESTS="-run $chart ./test" ;;
+	processes) make test-all TESTS="-skip '^Test($chart|$memory)' ./test" ;;
+	memory) make test-all TESTS="-run '^Test($memory)' ./test" ;;
+	chart) make test-all TESTS="-run '^Test($chart)' ./test" ;;
 	simulator) make test-all TESTS=./internal/sim ;;
 	packages)
 		packages=$(make -s print/TESTED | tr ' ' '\n' | grep -Fvx "$(go list -find ./test ./internal/sim)")

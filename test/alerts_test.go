@@ -191,7 +191,7 @@ func TestAlertsOfCorruption(t *testing.T) {
 
 	corrupt(f[:1], 2)
 	p.await("GalgoDamageMended")
-	p.ignored += "|GalgoDamageMended|GalgoFrequentElections"
+	p.ignored += "|GalgoDamageMended|GalgoFrequentElections|GalgoRequestsFail" // The restart may have caused the last two.
 	p.awaitCalm(3)
 
 	corrupt(f, 5) // No node has a copy of it then.

@@ -75,10 +75,12 @@ func TestRollingUpgrade(t *testing.T) {
 
 	r.eventually(0, "cluster upgrade", "")
 	r.awaitLevel(newestLevel, "before")
-	until(t, "the status names the mirrors that are not whole", func() bool {
-		out, status := r.status()
-		return status != 0 && strings.Contains(out, "lack schemas, denials")
-	})
+	if earlierRelease != "" { // This release stores what a mirror may go without.
+		until(t, "the status names the mirrors that are not whole", func() bool {
+			out, status := r.status()
+			return status != 0 && strings.Contains(out, "lack schemas, denials")
+		})
+	}
 	for _, name := range []string{"before", "mixed0", "mixed1", "mixed2"} {
 		r.eventually(0, "mirror update "+name+" --without schemas,protected", "")
 	}

@@ -67,7 +67,7 @@ func TestRequestsDrawFromTheBudget(t *testing.T) {
 	t.Parallel()
 	n := kafkatest.Start(t)
 	n.Dial().Write(append(binary.BigEndian.AppendUint32(nil, 500_000), 0, 0, 0, 9, 0, 0, 0, 1))
-	for !strings.Contains(n.Do("GET /metrics", "").Body, "\ngalgo_memory_budget_used_bytes 500000\n") {
+	for !strings.Contains(n.Do("GET /metrics", "").Body, "\ngalgo_memory_budget_used_bytes 524287\n") { // the size of its buffer
 		runtime.Gosched()
 	}
 }
