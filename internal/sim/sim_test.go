@@ -37,6 +37,7 @@ var aims = []aim{
 	{"^TierRecovered", "tier,recover", 3, nil},
 	{"^TierAdopted|^TierBorrowed", "tier,restore", 1, nil},
 	{"^TierDamaged", "tier,decay", 1, nil},
+	{"^TierAbandoned", "tier,full,space", 3, nil},
 	{"^TierLateRewritten", "tier,none", 1, func(p *plan) bool { return p.work.compaction.keys > 0 }},
 	{"^TierLateDropped", "tier,none", 1, func(p *plan) bool { return p.work.expiry > 0 }},
 	{"^TierLateDeposed|^TierForged", "tier,none", 3, nil},
