@@ -304,6 +304,8 @@ func (f *fetch) verify() {
 	}, func(err error) {
 		switch {
 		case f.ended:
+		case errors.Is(err, segment.ErrNoMemory):
+			f.fr.diskFailed(f, err)
 		case err != nil:
 			at := in.Next()
 			f.fr.peers.sendRange(f.g, f.source, vsr.MessageRequestSum, rangeOf(at, at.Pos+1)) // the source then finds the corruption, and repairs it

@@ -303,7 +303,7 @@ func (fr *fetcher) reject(f *fetch, in *segment.Incoming, why error) {
 	}
 }
 
-// diskFailed ends a fetch after an error of this node's disk. The VSR core learns of it after a pause.
+// diskFailed ends a fetch after an error of this node's disk, or for lack of memory. The VSR core learns of it after a pause.
 func (fr *fetcher) diskFailed(f *fetch, err error) {
 	g, c := f.g, f.g.catchUp
 	fr.stop(f)
@@ -312,6 +312,9 @@ func (fr *fetcher) diskFailed(f *fetch, err error) {
 	if errors.Is(err, disk.ErrNoSpace) {
 		fr.count(g, shard.TransferCounts{NoSpace: 1 - c.counted.NoSpace})
 		advice = "free disk space, or lower the retention of the topic"
+	}
+	if errors.Is(err, segment.ErrNoMemory) {
+		advice = "if that lasts, give the node more memory"
 	}
 	if sched.ShouldLog(c.failures) {
 		fr.note("cannot store a checkpoint from a peer; retrying: "+advice, "group", g.spec.ID, "attempt", c.failures, "err", err)

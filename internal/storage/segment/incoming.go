@@ -10,6 +10,7 @@ import (
 
 	"galgo/internal/message/batch"
 	"galgo/internal/storage/disk"
+	"galgo/internal/sys/buffer"
 )
 
 // runMax is the size in bytes after which a Run takes no further batch.
@@ -172,9 +173,60 @@ type shifted struct {
 
 func (s shifted) ReadAt(b []byte, off int64) (int, error) { return s.file.ReadAt(b, off-s.from) }
 
+// ErrNoMemory is the error of Verify if the process has no room for the next batch now.
+var ErrNoMemory = errors.New("no memory for a batch")
+
 // Verify takes the next bytes of the segment, decrypted, and returns the batches that they complete.
-// It does no I/O. The error is a *CorruptionError, and Next then tells which batch is corrupt.
-func (in *Incoming) Verify(chunks [][]byte) (runs []*Run, err error) {
+// It does no I/O. The error wraps ErrNoMemory, or is a *CorruptionError, and Next then tells which batch is corrupt.
+func (in *Incoming) Verify(chunks [][]byte) ([]*Run, error) {
+	lacking := in.lackingOfLargeBatch()
+	if lacking == 0 {
+		return in.verify(chunks)
+	}
+	// Such a batch gets all its memory at once, or none. Several transfers that each grow one could not wait for each other.
+	whole := len(in.rest) + lacking
+	if cap(in.rest) < whole {
+		if !buffer.MakeRoom(whole) {
+			return nil, fmt.Errorf("%w of %d bytes", ErrNoMemory, whole)
+		}
+		in.rest = append(make([]byte, 0, whole), in.rest...)
+	}
+	own, later := cutChunks(chunks, lacking)
+	runs, err := in.verify(own)
+	if len(in.rest) == 0 {
+		in.rest = nil // It would keep the batch.
+	}
+	if err != nil || len(later) == 0 {
+		return runs, err
+	}
+	more, err := in.verify(later)
+	return append(runs, more...), err
+}
+
+// lackingOfLargeBatch returns 0 unless a batch above runMax has begun. verify has checked its length.
+func (in *Incoming) lackingOfLargeBatch() int {
+	if len(in.rest) < batch.HeaderSize {
+		return 0
+	}
+	head, _ := peekRecord(in.rest)
+	if head.length <= runMax {
+		return 0
+	}
+	return int(head.length) - len(in.rest)
+}
+
+// cutChunks divides chunks after n bytes.
+func cutChunks(chunks [][]byte, n int) (before, after [][]byte) {
+	for i, c := range chunks {
+		if len(c) > n {
+			return append(before, c[:n]), append([][]byte{c[n:]}, chunks[i+1:]...)
+		}
+		before, n = append(before, c), n-len(c)
+	}
+	return before, nil
+}
+
+func (in *Incoming) verify(chunks [][]byte) (runs []*Run, err error) {
 	size := 0
 	for _, c := range chunks {
 		size += len(c)
