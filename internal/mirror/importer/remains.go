@@ -22,6 +22,8 @@ const (
 	restFactor = 9
 	// remainsRunsMax bounds the memory of one read. The copy keeps all after that many.
 	remainsRunsMax = 1 << 20
+	// storedBatchMax bounds what any node has copied. Options.BatchMax may be lower on this one.
+	storedBatchMax = 64 << 20
 	remainsBytes   = 1 << 20
 )
 
@@ -66,7 +68,7 @@ func (im *Importer) readRemains(ctx context.Context, c *partitionCopy, from, bel
 		if err != nil || got[0].Err != nil || got[0].First > at.Offset {
 			return nil
 		}
-		reader.Reset(got[0].Records, got[0].Aborted, at.Offset, im.o.BatchMax)
+		reader.Reset(got[0].Records, got[0].Aborted, at.Offset, storedBatchMax)
 		record, err := reader.Next()
 		for ; record != nil; record, err = reader.Next() {
 			kept = queue.AppendRun(kept, queue.Run{From: record.Offset - c.base, To: record.Offset - c.base + 1})

@@ -50,6 +50,8 @@ type planner struct {
 	usable   map[*adminapi.Schema]bool // false while its references are visited, and after a conflict
 	unparsed map[*adminapi.Schema]error
 	ordered  []*adminapi.Schema
+	// conflictAt has the index in Conflicts of each version whose number has another id in the cluster.
+	conflictAt map[*adminapi.Schema]int
 
 	// These are the cluster's.
 	configs  map[subjects.Name]adminapi.SubjectConfig
@@ -63,6 +65,7 @@ func Compare(ctx context.Context, source *Source, target Target) (*Plan, error) 
 	p := &planner{
 		source: source, target: target, versions: map[numbered]*adminapi.Schema{}, usable: map[*adminapi.Schema]bool{}, unparsed: map[*adminapi.Schema]error{},
 		configs: map[subjects.Name]adminapi.SubjectConfig{}, existing: map[numbered]adminapi.SchemaVersion{}, ids: map[numbered]adminapi.Schema{}, shared: map[string]bool{},
+		conflictAt: map[*adminapi.Schema]int{},
 	}
 	for _, v := range source.versions {
 		p.versions[keyOf(v.SchemaVersion)] = v
@@ -219,6 +222,7 @@ func (p *planner) compare(ctx context.Context, v *adminapi.Schema) error {
 		note := &p.Conflicts[len(p.Conflicts)-1]
 		note.HasStandIn = p.addStandIn(v)
 		note.Undecodable = !note.HasStandIn
+		p.conflictAt[v] = len(p.Conflicts) - 1
 	case has.Deleted && !v.Deleted:
 		p.conflict(v, "it is deleted in the cluster, but not in the source")
 	case p.lacksReference(v):
@@ -234,10 +238,23 @@ func (p *planner) compare(ctx context.Context, v *adminapi.Schema) error {
 			p.Warnings = append(p.Warnings, fmt.Sprintf("%s is copied as it is, for clients; galgo itself cannot use it to encode, decode or check: %v", describe(v.SchemaVersion), err))
 		}
 	}
+	if !p.usable[v] && p.Conflicts[len(p.Conflicts)-1].Undecodable {
+		p.blameReferences(v)
+	}
 	if v.Deleted && !has.Deleted && p.usable[v] && p.demandWritable(key.name) {
 		p.Delete = append(p.Delete, v)
 	}
 	return p.warnIfHidden(ctx, v, key.name)
+}
+
+// blameReferences is for a version that cannot be decoded. It needs its references under their own names, and no stand-in does for them.
+func (p *planner) blameReferences(v *adminapi.Schema) {
+	for _, r := range v.References {
+		at, isKeptOut := p.conflictAt[p.referred(v, r)]
+		if isKeptOut {
+			p.Conflicts[at].Undecodable = true
+		}
+	}
 }
 
 func (p *planner) lacksReference(v *adminapi.Schema) bool {

@@ -57,11 +57,9 @@ func (f *finished) omitLeftOut(plan *schemacopy.Plan) {
 	if f.IsPartial {
 		f.omitAll("the login may not read every subject, and a record may need any; at the source, run galgo acl add USER read --subject '*', or give --without schemas")
 	}
-	// A reference needs the version under its own name, so then a stand-in is no way out.
-	recordsWait := slices.ContainsFunc(plan.Conflicts, func(n schemacopy.Note) bool { return n.Undecodable })
 	for _, note := range plan.Conflicts {
 		switch {
-		case note.Undecodable, note.HasStandIn && recordsWait:
+		case note.Undecodable:
 			f.omit(note, "; delete what is in its way here with galgo schema delete, and again with --permanent, or give --without schemas if the copied records need none")
 		case note.HasStandIn:
 			f.omit(note, "; its records are decoded all the same. If its producers cannot register it, delete the subject here, but not permanently")

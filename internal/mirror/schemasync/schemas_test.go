@@ -220,6 +220,25 @@ func TestASubjectThatIsCreatedAgainHoldsUpNoRecord(t *testing.T) {
 	r.want("a", 2)
 }
 
+func TestOnlyWhatARecordWaitsForIsToBeDeletedPermanently(t *testing.T) {
+	r := newRig(t)
+	r.add("alone", 1, 1, "")
+	r.add("base", 1, 2, "")
+	r.follow(false)
+	r.add("alone", 1, 3, "")
+	r.add("base", 1, 4, "")
+	r.add("top", 1, 5, `,"references":[{"name":"F4","subject":"base","version":1}]`)
+	omissions, err := r.Follow(t.Context(), r.mirror, r.settings, login, nil, false)
+	if err != nil || len(omissions) != 3 {
+		t.Fatalf("the omissions are %+v, %v", omissions, err)
+	}
+	for _, o := range omissions {
+		if strings.Contains(o.Reason, "--permanent") == (o.Name == "alone") {
+			t.Errorf("of %s it says: %s", o.Name, o.Reason)
+		}
+	}
+}
+
 func TestLeavesOutConflicts(t *testing.T) {
 	r := newRig(t)
 	if _, err := call(t.Context(), r.local, adminapi.RegisterSchema, adminapi.SchemaProposal{Subject: "a", Type: "AVRO", Text: fixed(77)}); err != nil {

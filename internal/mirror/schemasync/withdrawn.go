@@ -43,7 +43,7 @@ func findWithdrawn(here *metadata.View, m *mirrors.Mirror, from *schemacopy.Sour
 }
 
 // withdraw takes each version as far as the registry allows. One that has or is a reference, or whose topic is protected,
-// stays, and the comparison then reports a version that needs its number.
+// keeps its number, and the comparison then reports a version that needs its number.
 func (t target) withdraw(ctx context.Context, versions []*subjects.Version) error {
 	for _, v := range versions {
 		err := t.moveToStandIn(ctx, v)
