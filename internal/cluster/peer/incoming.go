@@ -216,10 +216,14 @@ func (in *incoming) readInto(b []byte, r *bufio.Reader, size int, mayLose bool) 
 	for len(b) < size {
 		n := len(b)
 		if n == cap(b) {
-			larger := min(size, 4*n)
+			larger, allocate := min(size, 4*n), buffer.Make
+			if mayLose {
+				allocate = buffer.TryMake
+			}
 			buffer.WhenFree(larger, func() {
-				if !mayLose || buffer.MakeRoom(larger) {
-					b = append(make([]byte, 0, larger), b...)
+				space := allocate(larger)
+				if space != nil {
+					b = append(space[:0], b...)
 				}
 			})
 		}

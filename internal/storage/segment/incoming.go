@@ -186,10 +186,11 @@ func (in *Incoming) Verify(chunks [][]byte) ([]*Run, error) {
 	// Such a batch gets all its memory at once, or none. Several transfers that each grow one could not wait for each other.
 	whole := len(in.rest) + lacking
 	if cap(in.rest) < whole {
-		if !buffer.MakeRoom(whole) {
+		space := buffer.TryMake(whole)
+		if space == nil {
 			return nil, fmt.Errorf("%w of %d bytes", ErrNoMemory, whole)
 		}
-		in.rest = append(make([]byte, 0, whole), in.rest...)
+		in.rest = append(space[:0], in.rest...)
 	}
 	own, later := cutChunks(chunks, lacking)
 	runs, err := in.verify(own)

@@ -198,7 +198,7 @@ func reusedBuffer() func(n int) []byte {
 	return func(n int) []byte {
 		if cap(window) < n {
 			window = nil // so that there is room for the next
-			buffer.WhenFree(n, func() { window = make([]byte, n) })
+			buffer.WhenFree(n, func() { window = buffer.Make(n) })
 		}
 		return window[:n]
 	}

@@ -20,9 +20,31 @@ func SetCeiling(bytes int64) { ceiling.Store(bytes) }
 
 // Make is make for a size that a client can choose.
 func Make(size int) []byte {
-	MakeRoom(size)
+	b := TryMake(size)
+	if b == nil {
+		return make([]byte, size)
+	}
+	return b
+}
+
+// allocating keeps two callers who have waited for the same collection from counting on the same room.
+var allocating sync.Mutex
+
+// TryMake returns nil if there is no room, even after a collection.
+func TryMake(size int) []byte {
+	if isAmple(size) {
+		return make([]byte, size)
+	}
+	allocating.Lock()
+	defer allocating.Unlock()
+	if !MakeRoom(size) {
+		return nil
+	}
 	return make([]byte, size)
 }
+
+// isAmple reports whether there is so much room that callers may allocate in parallel.
+func isAmple(size int) bool { return size < LargeSize || int64(size) <= room(size)/4 }
 
 // MakeRoom collects the garbage if that many more bytes would exceed the ceiling, and reports whether they fit then. The
 // runtime allocates first and collects afterwards, so a few large messages that are long done would end a small node.
@@ -49,7 +71,7 @@ func waitMax(size int) time.Duration { return time.Second + time.Duration(size>>
 // of memory may wait for the caller, so after waitMax it goes on without room.
 func WhenFree(size int, allocate func()) {
 	const pause = 50 * time.Millisecond
-	if size < LargeSize || int64(size) <= room(size)/4 { // A node with ample memory allocates in parallel.
+	if isAmple(size) {
 		allocate()
 		return
 	}
