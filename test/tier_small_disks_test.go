@@ -3,8 +3,8 @@
 package test
 
 import (
-	"cmp"
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
