@@ -29,7 +29,8 @@ func (p *cursor) checkJump(ctx context.Context, from galgo.PollingStrategy, b *B
 	if err != nil || resumed <= from.Value {
 		return err
 	}
-	if r := p.request; r.AutoCommit { // The poll has committed messages that the caller does not get.
+	r := p.request
+	if r.AutoCommit { // The poll has committed messages that the caller does not get.
 		err = p.client.StoreOffset(ctx, r.Consumer, r.Stream, r.Topic, r.Partition, resumed-1)
 	}
 	if err != nil {

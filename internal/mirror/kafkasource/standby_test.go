@@ -292,7 +292,8 @@ func TestACopyKeepsItsDenialWhenItsOriginalGoes(t *testing.T) {
 	s.check(s.there.Admin().RemoveACLs(ctx, denials...))
 	s.await("the withdrawal", func() bool { return !strings.Contains(denied(), "opened") })
 	s.await("the report", func() bool { return strings.Contains(fmt.Sprint(s.status().Omissions), "no longer follows") })
-	if got := denied(); got != "deleted recreated renamed" {
+	got := denied()
+	if got != "deleted recreated renamed" {
 		t.Errorf("the denials of %q are left", got)
 	}
 	s.to.Do("GET /v1/topics/renamed", "").Want(200, `"end_offset":0`) // The record is under the rights of the new name.
@@ -335,7 +336,8 @@ func TestAStandbyPutsAsideTheSchemasThatItsSourceHasDeletedPermanently(t *testin
 			t.Errorf("the id %d means %+v, %v", id, found.Schema, err)
 		}
 	}
-	if id := s.register(s.here, "d"); id != ids[3] {
+	id := s.register(s.here, "d")
+	if id != ids[3] {
 		t.Errorf("the latest schema of the source has the id %d here, and %d there", id, ids[3])
 	}
 }
