@@ -54,8 +54,8 @@ type ConsumerSpec struct {
 // servers. It is not safe for concurrent use.
 //
 // If the partition is purged, or the partition or its topic is recreated, the consumer continues
-// with the first new message. If the partition has lost only some of the messages that were read,
-// as after a restore, or a poll finds it deleted, calls return [ErrPartitionChanged].
+// with the first new message, after a [LostError] if unread ones may be gone. If the partition has lost only some of
+// the messages that were read, as after a restore, or a poll finds it deleted, calls return [ErrPartitionChanged].
 //
 // If a partition is purged and refilled during a commit or in the 100 ms before it, the old offset
 // may be stored. The next poll deletes it. If the process exits before that poll, the next consumer
@@ -130,10 +130,11 @@ func (k *Consumer) Next(ctx context.Context) (*Batch, error) {
 	}
 }
 
-// skip moves the consumer past lost messages. One that polls from its stored offset is moved by the server.
+// skip moves the consumer past lost messages. One that polls from its stored offset is moved by the server, and after a purge
+// the bookmark decides.
 func (k *Consumer) skip(lost *LostError) {
 	k.batch.count, k.batch.records = 0, nil
-	if k.strategy.Kind == galgo.PollFromOffset {
+	if k.strategy.Kind == galgo.PollFromOffset && !lost.Purged {
 		k.strategy.Value = lost.Offset + lost.Count
 	}
 }
@@ -175,7 +176,11 @@ func (k *Consumer) awaitStart(ctx context.Context) error {
 		return nil
 	}
 	k.awaitsStart = false
-	return k.failure(k.cursor.classify(ctx, k.strategy, &k.batch))
+	v, err := k.cursor.classify(ctx, k.strategy, &k.batch)
+	if v == bookmark.Same {
+		k.cursor.watch.passOn(&k.batch)
+	}
+	return k.failure(v, err)
 }
 
 // failure returns the error of a poll or a commit, wrapping ErrPartitionChanged if that is the

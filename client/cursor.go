@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -28,19 +29,26 @@ type cursor struct {
 	stored    bool // an offset may have been stored since a poll last confirmed the partition
 	unchecked bool // that commit has deferred its check to the next poll
 
-	lostBelow uint64 // where the last reported loss has ended, until a poll has messages again
+	watch lossWatch
 }
 
 // poll fills a batch. It leaves it empty unless the messages continue those that were read before.
 func (p *cursor) poll(ctx context.Context, from galgo.PollingStrategy, b *Batch) (bookmark.Verdict, error) {
+	if from.Kind == galgo.PollNext {
+		from = cmp.Or(p.watch.again, from)
+	}
 	v, err := p.pollChecked(ctx, from, b)
 	if v == bookmark.Same {
+		p.watch.passOn(b)
 		p.stored, p.unchecked = false, false
 		return v, nil
 	}
 	b.count, b.records = 0, nil
 	if err != nil {
 		return v, err
+	}
+	if v.Lost() {
+		p.watch.again = galgo.PollingStrategy{}
 	}
 	return p.undoStore(ctx, v)
 }
@@ -63,12 +71,11 @@ func (p *cursor) pollChecked(ctx context.Context, from galgo.PollingStrategy, b 
 // classify reports whether a batch that was polled at from continues the messages that were read
 // before.
 func (p *cursor) classify(ctx context.Context, from galgo.PollingStrategy, b *Batch) (bookmark.Verdict, error) {
-	err := p.checkJump(ctx, from, b)
+	err := p.checkLoss(ctx, from, b)
 	if err != nil {
 		return bookmark.Unsure, err
 	}
 	if b.Len() > 0 {
-		p.lostBelow = 0
 		return p.bookmark.Got(p.peek(ctx), b.first(), b.last)
 	}
 	if p.stored && p.bookmark.Covers(0) {
@@ -80,6 +87,10 @@ func (p *cursor) classify(ctx context.Context, from galgo.PollingStrategy, b *Ba
 // fetch polls once. served is false after an error, and for a group member whose partition was
 // reassigned.
 func (p *cursor) fetch(ctx context.Context, from galgo.PollingStrategy, b *Batch) (served bool, err error) {
+	err = p.beginWatch(ctx)
+	if err != nil {
+		return false, err
+	}
 	r := p.request
 	r.Strategy = from
 	err = p.client.PollInto(ctx, r, b)
@@ -162,7 +173,10 @@ func (p *cursor) undoStore(ctx context.Context, v bookmark.Verdict) (bookmark.Ve
 	}
 	r := p.request
 	err := p.client.DeleteOffset(ctx, r.Consumer, r.Stream, r.Topic, r.Partition)
-	if err != nil && !refused(err, galgo.CodeConsumerOffsetNotFound) && !isGone(err) {
+	switch {
+	case refused(err, galgo.CodeUnauthorized): // The member only shares its group. Its next commit replaces the offset.
+		p.watch.again = galgo.FromOffset(0)
+	case err != nil && !refused(err, galgo.CodeConsumerOffsetNotFound) && !isGone(err):
 		return bookmark.Unsure, err
 	}
 	p.stored, p.unchecked = false, false

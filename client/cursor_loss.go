@@ -1,49 +1,143 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 
 	"galgo"
 	"galgo/internal/api/topicname"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
 
 // This file finds out whether a Consumer or a GroupConsumer has lost messages.
 
-// checkJump returns a *LostError if a poll from an offset has begun later because messages were deleted. Compaction and
-// aborted transactions leave such jumps too, and only the server can tell them apart. Offset 0 means the start.
-func (p *cursor) checkJump(ctx context.Context, from galgo.PollingStrategy, b *Batch) error {
-	if from.Kind == galgo.PollNext { // The server lets the poll after its report pass, even if more is gone by then.
-		from = galgo.FromOffset(p.lostBelow)
-	}
-	if from.Kind != galgo.PollFromOffset || from.Value == 0 || b.Len() == 0 || b.first().Offset <= from.Value {
+// lossWatch is what a cursor remembers for that.
+type lossWatch struct {
+	begun       bool
+	incarnation uint64 // of the partition; 0 if the server does not tell, as Apache Iggy does not
+	next        uint64 // the offset after the last batch; before the first, the end of the partition
+	lostBelow   uint64 // where the last reported loss has ended, until a poll has messages again
+	// again replaces a poll from the stored offset while that is past messages which the caller has not got.
+	again galgo.PollingStrategy
+}
+
+// beginWatch precedes the first poll. It leaves a refusal to that poll, whose error says more.
+func (p *cursor) beginWatch(ctx context.Context) error {
+	if p.watch.begun {
 		return nil
 	}
-	l, err := p.locate(ctx, anonymous)
-	if isUnsupported(err) {
-		return nil
-	}
-	resumed := min(l.First-l.Aborted, b.first().Offset)
-	if err != nil || resumed <= from.Value {
+	l, err := p.locate(ctx, anonymous, wire.LocateTarget{Strategy: galgo.FromFirst()})
+	_, isRefusal := galgo.CodeOf(err)
+	if err != nil && (!isRefusal || isOutage(err)) {
 		return err
 	}
-	r := p.request
-	if r.AutoCommit { // The poll has committed messages that the caller does not get.
-		err = p.client.StoreOffset(ctx, r.Consumer, r.Stream, r.Topic, r.Partition, resumed-1)
+	p.watch = lossWatch{begun: err == nil || isUnsupported(err), incarnation: l.Incarnation, next: l.End}
+	return nil
+}
+
+// passOn notes a batch that the caller gets.
+func (w *lossWatch) passOn(b *Batch) {
+	if b.Len() > 0 {
+		w.next, w.lostBelow, w.again = b.LastOffset()+1, 0, galgo.PollingStrategy{}
 	}
+}
+
+// checkLoss returns a *LostError if messages are gone that the cursor should have read before a batch. After any error the
+// caller does not get the batch.
+func (p *cursor) checkLoss(ctx context.Context, from galgo.PollingStrategy, b *Batch) error {
+	if b.Len() == 0 {
+		return nil
+	}
+	first, expected := b.first().Offset, uint64(0)
+	switch from.Kind {
+	case galgo.PollFromOffset:
+		expected = from.Value
+	case galgo.PollNext: // The server lets the poll after its report pass, even if more is gone by then.
+		expected = p.watch.lostBelow
+	}
+	lost, err := p.checkPurge(ctx, first)
+	if lost == nil && err == nil {
+		lost, err = p.checkJump(ctx, expected, first)
+	}
+	switch {
+	case err != nil:
+		p.repeatFrom(min(first, cmp.Or(expected, first)))
+		return err
+	case lost == nil:
+		return nil
+	}
+	p.takeBack(ctx, p.watch.lostBelow)
+	return lost
+}
+
+func (p *cursor) repeatFrom(offset uint64) {
+	if p.request.AutoCommit {
+		p.watch.again = galgo.FromOffset(offset)
+	}
+}
+
+// takeBack undoes the auto-commit of a poll, so that the messages from an offset on come again, also to the next process.
+// An error here must not cost the report of a loss.
+func (p *cursor) takeBack(ctx context.Context, offset uint64) {
+	var err error
+	switch r := p.request; {
+	case !r.AutoCommit:
+	case offset == 0:
+		err = p.client.DeleteOffset(ctx, r.Consumer, r.Stream, r.Topic, r.Partition)
+	default:
+		err = p.client.StoreOffset(ctx, r.Consumer, r.Stream, r.Topic, r.Partition, offset-1)
+	}
+	p.watch.again = galgo.PollingStrategy{}
 	if err != nil {
-		return err
+		p.repeatFrom(offset)
 	}
-	return p.lost(from.Value, resumed-from.Value)
+}
+
+// checkPurge asks the server whenever a batch may be the first one of a partition whose offsets have restarted.
+func (p *cursor) checkPurge(ctx context.Context, first uint64) (*LostError, error) {
+	w := &p.watch
+	if w.incarnation == 0 || w.next > 0 && first >= w.next && w.again == (galgo.PollingStrategy{}) {
+		return nil, nil
+	}
+	l, err := p.locate(ctx, anonymous, wire.LocateTarget{Strategy: galgo.FromOffset(w.next), Incarnation: w.incarnation})
+	if err != nil || l.Incarnation == w.incarnation {
+		return nil, err
+	}
+	lost, unread := &LostError{TopicPartition: p.name(), Offset: w.next, Count: l.Lost, Purged: true}, l.Lost > 0
+	if l.Lost == wire.PurgedUnknown { // As in a Reader, a partition that has never had a message is not reported.
+		lost.Count, unread = 0, w.next > 0
+	}
+	w.incarnation, w.next, w.lostBelow = l.Incarnation, 0, 0
+	if !unread {
+		return nil, nil
+	}
+	return lost, nil
+}
+
+// checkJump finds out why a batch begins later than expected. Compaction and aborted transactions leave such jumps too, and only
+// the server can tell them from a deletion. Offset 0 means the start.
+func (p *cursor) checkJump(ctx context.Context, expected, first uint64) (*LostError, error) {
+	if expected == 0 || first <= expected {
+		return nil, nil
+	}
+	l, err := p.locate(ctx, anonymous, wire.LocateTarget{Strategy: galgo.FromFirst()})
+	if isUnsupported(err) {
+		return nil, nil
+	}
+	resumed := min(l.First-l.Aborted, first)
+	if err != nil || resumed <= expected {
+		return nil, err
+	}
+	return p.lost(expected, resumed-expected), nil
 }
 
 // explainRefusal returns a *LostError for the refusal with which the server reports a loss at the stored offset. The server
 // does that only once, so a failure here costs the numbers, and not the report.
 func (p *cursor) explainRefusal(ctx context.Context) *LostError {
 	r := p.request
-	l, err := p.locate(ctx, r.Consumer)
+	l, err := p.locate(ctx, r.Consumer, wire.LocateTarget{Strategy: galgo.FromFirst()})
 	if err != nil {
 		return p.lost(0, 0)
 	}
@@ -57,23 +151,25 @@ func (p *cursor) explainRefusal(ctx context.Context) *LostError {
 	return p.lost(l.First-l.Lost, l.Lost)
 }
 
-func (p *cursor) locate(ctx context.Context, who galgo.Consumer) (wire.Location, error) {
+func (p *cursor) locate(ctx context.Context, who galgo.Consumer, target wire.LocateTarget) (wire.Location, error) {
 	r := p.request
-	body := wire.LocateRequest{Consumer: who, Stream: r.Stream, Topic: r.Topic, Targets: []wire.LocateTarget{{Partition: r.Partition, Strategy: galgo.FromFirst()}}}
-	found, err := runQuery(ctx, p.client, p.client.calls.newCall("locate", wire.CommandLocate, body), wire.CommandLocate, wire.DecodeLocations)
+	target.Partition = r.Partition
+	found, err := searchTogether(ctx, p.client, "locate", wire.CommandLocate, []wire.LocateTarget{target}, wire.DecodeLocations, func(some []wire.LocateTarget) schema.Body {
+		return wire.LocateRequest{Consumer: who, Stream: r.Stream, Topic: r.Topic, Targets: some}
+	})
 	if err != nil {
 		return wire.Location{}, err
-	}
-	if len(found) != 1 {
-		return wire.Location{}, &Error{Call: "locate", Err: fmt.Errorf("%w: %d results for one partition", ErrProtocol, len(found))}
 	}
 	return found[0], nil
 }
 
+func (p *cursor) name() TopicPartition {
+	return TopicPartition{topicname.Unescaped(p.request.Stream.String(), p.request.Topic.String()), p.request.Partition}
+}
+
 func (p *cursor) lost(offset, count uint64) *LostError {
-	p.lostBelow = offset + count
-	name := topicname.Unescaped(p.request.Stream.String(), p.request.Topic.String())
-	return &LostError{TopicPartition: TopicPartition{name, p.request.Partition}, Offset: offset, Count: count}
+	p.watch.lostBelow = offset + count
+	return &LostError{TopicPartition: p.name(), Offset: offset, Count: count}
 }
 
 // handleLoss gives a *LostError to onLost, if there is one, and returns every other error.

@@ -218,3 +218,30 @@ func TestConsumerOfADeletedTopic(t *testing.T) {
 		}
 	})
 }
+
+func TestNoAutoCommittedBatchIsDroppedWhenItsCheckFails(t *testing.T) {
+	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
+		l, spec, locates := newTimeline(s), groupSpec, 0
+		s.Handle(wire.CommandLocate, func(*clienttest.Request) clienttest.Answer {
+			locates++
+			if locates == 2 {
+				return clienttest.Deny(galgo.CodeUnauthorized)
+			}
+			return clienttest.OK(wire.AppendLocations(nil, []wire.Location{{Incarnation: 1}}))
+		})
+		s.Handle(wire.CommandPollMessages, func(r *clienttest.Request) clienttest.Answer {
+			answer := l.poll(r)
+			l.next = 2
+			return answer
+		})
+		spec.Commit = CommitOnPoll
+		k := c.NewGroupConsumer(spec)
+		l.send(4)
+		_, err := nextInAMinute(t, k)
+		if !refused(err, galgo.CodeUnauthorized) {
+			t.Fatalf("error %v, want that of the check", err)
+		}
+		wantUpTo(t, k, 1)
+		wantUpTo(t, k, 3)
+	})
+}

@@ -173,7 +173,7 @@ func (k *GroupConsumer) poll(ctx context.Context, partition uint32) error {
 		p.dirty, p.stored = false, false // continue after the stored offset
 	}
 	lost, isLoss := errors.AsType[*LostError](err)
-	if isLoss && p.dirty { // Otherwise the server moves the member past the loss.
+	if isLoss && !lost.Purged && p.dirty { // Otherwise the server moves the member past the loss.
 		p.mark(lost.Offset + lost.Count - 1)
 	}
 	if isGone(err) { // deleted between the poll and its check
@@ -228,10 +228,14 @@ func (k *GroupConsumer) refresh(ctx context.Context) error {
 // other members may have read further since.
 func (k *GroupConsumer) join(ctx context.Context) error {
 	err := joinGroup(ctx, k.client, topicKey{k.spec.Stream, k.spec.Topic}, k.spec.Group, k.spec.Create)
-	if err == nil {
-		clear(k.positions)
+	if err != nil {
+		return err
 	}
-	return err
+	for _, p := range k.positions { // A topic that was created again has ended the membership too, and that may be a loss.
+		w := p.watch
+		*p = partitionState{cursor: cursor{client: k.client, request: p.request, watch: lossWatch{begun: w.begun, incarnation: w.incarnation, next: w.next}}}
+	}
+	return nil
 }
 
 // joinGroup joins a group. If the group does not exist and create is set, it creates it first.

@@ -88,8 +88,10 @@ func TestConsumersFollowARecreatedPartition(t *testing.T) {
 		for _, mode := range []client.CommitMode{client.CommitOnNext, client.CommitManually, client.CommitOnPoll} {
 			t.Run(fmt.Sprint(how, mode), func(t *testing.T) {
 				r := newRenewed(t, c)
-				single := r.consumer(mode)
-				group := c.NewGroupConsumer(client.GroupConsumerSpec{Stream: r.stream, Topic: r.topic, Group: galgo.NamedID("g"), Create: true, Commit: mode})
+				var reports []string
+				onLost := func(e *client.LostError) { reports = append(reports, fmt.Sprint(e.Purged, e.Offset, e.Count)) }
+				single := c.NewConsumer(client.ConsumerSpec{Consumer: reader, Stream: r.stream, Topic: r.topic, Commit: mode, Count: 5, OnLost: onLost})
+				group := c.NewGroupConsumer(client.GroupConsumerSpec{Stream: r.stream, Topic: r.topic, Group: galgo.NamedID("g"), Create: true, Commit: mode, OnLost: onLost})
 				r.want(single.Next, "old", 10)
 				r.want(group.Next, "old", 10)
 				for _, n := range []int{13, 4} { // past the old position, and short of it
@@ -97,6 +99,13 @@ func TestConsumersFollowARecreatedPartition(t *testing.T) {
 					r.send("new", n)
 					r.want(single.Next, "new", n)
 					r.want(group.Next, "new", n)
+				}
+				want := "[true 10 0 true 10 0 true 13 0 true 13 0]" // Nobody knows where a deleted partition has ended.
+				if how == "purge" {
+					want = "[]"
+				}
+				if fmt.Sprint(reports) != want {
+					t.Errorf("reports %v, want %v", reports, want)
 				}
 			})
 		}

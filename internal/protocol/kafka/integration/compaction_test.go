@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -371,6 +372,11 @@ func TestConsumerNoticesAPurgeBehindAGap(t *testing.T) {
 	n.must(c.PurgeTopic(t.Context(), kafkaStream, topicT))
 	n.Do("POST "+recordsPath+"/messages", `{"messages":[{"key":"a","text":"first"},{"key":"b","text":"old"},{"key":"b","text":"new"}]}`).Want(200)
 	n.compact()
+	_, err = consumer.Next(t.Context())
+	lost, isLoss := errors.AsType[*client.LostError](err)
+	if !isLoss || !lost.Purged || lost.Count != historyLength-2 {
+		t.Errorf("error %v, want the loss of all but the first two messages", err)
+	}
 	b, err := consumer.Next(t.Context())
 	if n.must(err); !slices.Equal(entriesOf(b), []entry{{0, "first"}, {2, "new"}}) {
 		t.Errorf("the consumer continues with %v", entriesOf(b))

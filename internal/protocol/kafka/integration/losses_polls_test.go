@@ -173,3 +173,38 @@ func TestTheConsumersOfGoReportALoss(t *testing.T) {
 		}
 	}
 }
+
+func TestTheConsumersOfGoReportAPurgeOfUnreadMessages(t *testing.T) {
+	t.Parallel()
+	type consumer interface {
+		Next(context.Context) (*client.Batch, error)
+	}
+	for _, mode := range []client.CommitMode{client.CommitOnNext, client.CommitOnPoll, client.CommitManually} {
+		for _, kind := range []string{"consumer", "group"} {
+			t.Run(fmt.Sprint(kind, " ", mode), func(t *testing.T) {
+				t.Parallel()
+				l := newLosses(t, kafkatest.Start(t), 1)
+				var met []string
+				onLost := func(lost *client.LostError) {
+					met = append(met, fmt.Sprintf("purged %v %d from %d", lost.Purged, lost.Count, lost.Offset))
+				}
+				var k consumer = l.native.NewConsumer(client.ConsumerSpec{
+					Consumer: single("c"), Stream: lossStream, Topic: lossTopic, Commit: mode, Count: 10, OnLost: onLost,
+				})
+				if kind == "group" {
+					k = l.native.NewGroupConsumer(client.GroupConsumerSpec{
+						Group: galgo.NamedID("g"), Create: true, Stream: lossStream, Topic: lossTopic, Commit: mode, Count: 10, OnLost: onLost,
+					})
+				}
+				for _, count := range []int{100, 30, 4, 20} { // The third is read whole.
+					l.send(0, count)
+					b, err := k.Next(t.Context())
+					l.must(b, err)
+					met = append(met, fmt.Sprint(b.LastOffset()))
+					l.must(nil, l.native.PurgeTopic(t.Context(), lossStream, lossTopic))
+				}
+				l.want("the batches and losses", met, "[9 purged true 90 from 10 9 purged true 20 from 10 3 9]")
+			})
+		}
+	}
+}
