@@ -10,6 +10,7 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/vsr/membership"
 )
@@ -71,6 +72,18 @@ func LookUp(view *metadata.View, p Path) (e Entry, _ galgo.Code) {
 		}
 	}
 	return e, galgo.CodeOK
+}
+
+// FindGroup is LookUp for the identifiers of Iggy's protocol.
+func FindGroup(view *metadata.View, r schema.GroupRequest) (e Entry, exists bool) {
+	t, err := view.Topic(r.Stream, r.Topic)
+	if err != nil {
+		return e, false
+	}
+	e.Stream, _ = view.Stream(r.Stream)
+	e.Topic = t
+	e.Group, exists = view.ConsumerGroup(t, r.Group)
+	return e, exists
 }
 
 // Find looks up a path, and checks that the session may see it.

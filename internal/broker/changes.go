@@ -52,6 +52,12 @@ func (c *Conn) Change(ctx context.Context, s *Session, r RequestID, change Chang
 	if mayChangeTier(&change) && !isRetry(view, s, r) && !admitTier(c.QueryNode(ctx, s), &change) {
 		return refused(change.Operation, galgo.CodeInvalidOptionValue)
 	}
+	if change.Operation == schema.OperationDeleteConsumerGroup && !view.Level().Has(schema.GroupCreators) && !isRetry(view, s, r) {
+		code := c.admitGroupDeletion(ctx, s.Actor, change.Body)
+		if code != galgo.CodeOK {
+			return refused(change.Operation, code)
+		}
+	}
 	if view.Queues().AnyOrdered() && !isRetry(view, s, r) {
 		fences := &keyFences{ctx: ctx, conn: c, session: s}
 		defer fences.lift()

@@ -6,24 +6,14 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
 )
 
 // checkSeek refuses a missing group too, so that it tells nobody which groups exist.
 func (c Caller) checkSeek(r adminapi.GroupInTopic) (none adminapi.None, _ error) {
-	e, exists := findGroup(c.View(), r)
+	e, exists := broker.FindGroup(c.View(), schema.GroupRequest{Stream: r.Stream, Topic: r.Topic, Group: r.Group})
 	if !exists || !c.AuthorizeSeek(e) {
 		return none, galgo.Errorf(galgo.CodeUnauthorized, "%s", metadata.WhyNotOnGroup(policy.ACLRead, r.Group.String()))
 	}
 	return none, nil
-}
-
-func findGroup(view *metadata.View, r adminapi.GroupInTopic) (e broker.Entry, exists bool) {
-	t, err := view.Topic(r.Stream, r.Topic)
-	if err != nil {
-		return e, false
-	}
-	e.Stream, _ = view.Stream(r.Stream)
-	e.Topic = t
-	e.Group, exists = view.ConsumerGroup(t, r.Group)
-	return e, exists
 }

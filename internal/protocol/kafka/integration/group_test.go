@@ -12,6 +12,8 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/config"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/coordinator"
 	"galgo/internal/protocol/kafka/kafkatest"
 )
@@ -294,6 +296,25 @@ func TestAReaderSharesAGroupButNeitherMovesNorDeletesIt(t *testing.T) {
 		c.is(c.offsets(), "[0:4]")
 		c.code(owner.commit(outsider, 0, 1, ""), nil)
 	}
+}
+
+func TestAReaderDeletesNoGroupBeforeTheUpgrade(t *testing.T) {
+	t.Parallel()
+	c, ctx := newCrew(t, kafkatest.Start(t, func(c *config.Config) { c.Cluster.LevelMax = int(schema.Level6) })), t.Context()
+	_, err := c.own.CreateConsumerGroup(ctx, crewStreamID, crewTopicID, "crew")
+	c.ok(err)
+	deleteAs := func(name string, on galgo.TopicPermissions) galgo.Code {
+		c.with(name, on)
+		user, err := client.Dial(ctx, c.Node.Node.Node.Addr().String(), client.WithPassword(name, "password"))
+		c.ok(err)
+		defer user.Close()
+		code, _ := galgo.CodeOf(user.DeleteConsumerGroup(ctx, crewStreamID, crewTopicID, crewID))
+		return code
+	}
+	c.is(deleteAs("reader", galgo.TopicPermissions{ReadTopic: true}) == galgo.CodeUnauthorized, "true")
+	c.Do("GET"+crewPath, "").Want(200)
+	c.is(deleteAs("manager", galgo.TopicPermissions{ManageTopic: true}) == galgo.CodeOK, "true")
+	c.Do("GET"+crewPath, "").Want(404)
 }
 
 func TestGroupRights(t *testing.T) {
