@@ -36,25 +36,6 @@ func CheckKeyMove(q *Query, t *metadata.Topic, partitions uint32, hash galgo.Key
 	})
 }
 
-// CheckReplay returns a *galgo.Error if a seek would make an ordered queue run jobs again whose keys have moved since. Their
-// keys have later jobs in other partitions, which would not wait for them.
-//
-// Only a topic that was fenced has had such a move; in others, a misplaced key is of a dead letter or from before the queue.
-// A move misplaces most keys of all that is older, so the first of these jobs show it. The status reports one that comes later.
-func (c *Conn) CheckReplay(ctx context.Context, s dispatch.Source, from, to uint64) error {
-	view := c.View()
-	t := view.TopicOfQueue(s.Queue)
-	if to >= from || !s.Queue.Own.Ordered || t == nil || !hasHashedKeys(t) || t.Options.KeyMoves().Fences == 0 {
-		return nil
-	}
-	offset, found := c.fetcher.FirstMisplaced(ctx, t, c.fetcher.KeyHash(ctx, view, t), s.Partition, to, from)
-	if !found {
-		return nil
-	}
-	return galgo.Errorf(galgo.CodeInvalidOffset, "the ordered queue %q cannot go back to job %d:%d, whose key belongs to another partition now, and would run out of order; "+
-		"seek to a time after the partitions or the hash have changed, or run the older jobs with a new queue", s.Queue.Name, s.Partition.ID, offset)
-}
-
 // refuseUnfinished returns an error if an ordered queue of a topic has unfinished jobs that a change harms.
 func (q *Query) refuseUnfinished(t *metadata.Topic, change string, harms func(fetch.Jobs) bool) error {
 	if !q.runsQueues(t) {

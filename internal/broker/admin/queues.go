@@ -93,6 +93,10 @@ func createQueue(c Caller, r adminapi.QueueCreation) (none adminapi.QueueInfo, _
 		return none, err
 	}
 	d := queues.Definition{Name: r.Name, Start: queues.Start{Latest: r.AtEnd, Time: r.AtTime}, Patch: patchOf(r.QueuePatch)}
+	err = c.Conn().CheckNewQueue(c.Context(), who.Actor, e.Topic, d)
+	if err != nil {
+		return none, err
+	}
 	if _, err := c.Conn().CreateQueue(c.Context(), who, e.Topic, d); err != nil {
 		return none, err
 	}
@@ -203,7 +207,7 @@ func (c queueCall) planSeek(r adminapi.QueueSeek) ([]adminapi.QueueMove, error) 
 		if r.To.Kind == galgo.PollFromOffset && r.To.Value > ends[i] {
 			return nil, galgo.Errorf(galgo.CodeInvalidOffset, "queue %q cannot move to offset %d, because partition %d ends at %d", c.Name, r.To.Value, m.Partition, ends[i])
 		}
-		err := c.Conn().CheckReplay(c.Context(), sources[i], m.From, m.To)
+		err := c.Conn().CheckReplay(c.Context(), c.Session().Actor, sources[i], m.From, m.To)
 		if err != nil {
 			return nil, err
 		}

@@ -1,9 +1,9 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"math"
-	"slices"
 
 	"galgo"
 	"galgo/internal/backend"
@@ -77,7 +77,8 @@ type placement struct {
 	group, generation uint64
 	partitions        uint32
 	hash              galgo.KeyHash
-	queueEpoch        uint64 // 0 in the check of a whole partition
+	queueEpoch        uint64 // 0 unless the check follows a queue
+	from              uint64 // where any other check has begun
 }
 
 // keyChecker is the state of one check.
@@ -102,7 +103,7 @@ func (f *Fetcher) CheckKeys(ctx context.Context, view *metadata.View, t *metadat
 		case c.Compacted:
 			advanced = c.resume(ctx, p, &stats) || advanced
 		case !c.Mixed:
-			c.read(ctx, p, stats.EndOffset-min(stats.EndOffset, keyCheckRecent), func([]byte, bool) {})
+			c.read(ctx, p, stats.EndOffset-min(stats.EndOffset, keyCheckRecent), search.endOf(p.ID), func([]byte, bool) {})
 		}
 	}
 	c.More = advanced && (c.left <= 0 || ctx.Err() != nil)
@@ -110,42 +111,38 @@ func (f *Fetcher) CheckKeys(ctx context.Context, view *metadata.View, t *metadat
 	return c.KeyCheck
 }
 
-// Jobs are the messages of a partition from the first that a queue has not finished.
+// Jobs are the messages of a partition from the first that a queue has not finished, or that it is about to take on.
 type Jobs struct {
 	Partition *metadata.Partition
-	Epoch     uint64 // of the queue there; see queue.Status
+	Epoch     uint64 // of the queue there, see queue.Status; 0 if it does not have them yet
 	From      uint64
+	Below     uint64 // 0 if they go on to the end
 }
 
 // FindMisplaced continues the search for a job whose key has another partition under a hash, and returns its offset. If it finds
-// none, ended says whether it has seen all. It checks no permission.
+// none, it returns how far it has come, and whether that is the end. It checks no permission.
 func (f *Fetcher) FindMisplaced(ctx context.Context, t *metadata.Topic, hash galgo.KeyHash, jobs Jobs) (offset uint64, found, ended bool) {
 	p, checks := jobs.Partition, &f.service.keys
-	at := placement{p.Group, p.PurgeGeneration, t.Partitions, hash, jobs.Epoch}
+	at := placement{group: p.Group, generation: p.PurgeGeneration, partitions: t.Partitions, hash: hash, queueEpoch: jobs.Epoch}
+	if jobs.Epoch == 0 {
+		at.from = jobs.From
+	}
+	end := cmp.Or(jobs.Below, noEnd)
 	c := keyChecker{KeyCheck{Partitions: t.Partitions, KeyHash: hash}, f, t, KeySearch{}, keyCheckBytes}
-	offset, ended = c.read(ctx, p, max(jobs.From, checks.Get(at)), func([]byte, bool) {})
+	offset, ended = c.read(ctx, p, max(jobs.From, checks.Get(at)), end, func([]byte, bool) {})
 	checks.Set(at, offset)
-	return offset, c.Mixed, ended
-}
-
-// FirstMisplaced returns the first message from one offset to before another whose key has another partition under a hash. It
-// reads at most keyCheckBytes, and checks no permission.
-func (f *Fetcher) FirstMisplaced(ctx context.Context, t *metadata.Topic, hash galgo.KeyHash, p *metadata.Partition, from, to uint64) (offset uint64, found bool) {
-	search := KeySearch{Ends: slices.Repeat([]uint64{to}, int(p.ID)+1)}
-	c := keyChecker{KeyCheck{Partitions: t.Partitions, KeyHash: hash}, f, t, search, keyCheckBytes}
-	offset, _ = c.read(ctx, p, from, func([]byte, bool) {})
-	return offset, c.Mixed && offset < to
+	return offset, c.Mixed && offset < end, ended
 }
 
 // resume checks a compacted partition from where the last check has stopped, and reports whether it has stopped
 // at a later offset that is not the end. A fixed end counts too, or a search would end with the partition that uses up its bytes.
 func (c *keyChecker) resume(ctx context.Context, p *metadata.Partition, stats *partition.Snapshot) bool {
-	at, checks := placement{p.Group, p.PurgeGeneration, c.topic.Partitions, c.KeyHash, 0}, &c.fetcher.service.keys
+	at, checks := placement{group: p.Group, generation: p.PurgeGeneration, partitions: c.topic.Partitions, hash: c.KeyHash}, &c.fetcher.service.keys
 	from, hasValue := checks.Get(at), map[string]bool{}
 	if isCurrent := !stats.Remote && !stats.Behind && !stats.Unknown && !stats.CatchingUp && stats.Generation == p.PurgeGeneration; isCurrent && from > 0 && from >= stats.HighWatermark() {
 		return false
 	}
-	below, ended := c.read(ctx, p, from, func(key []byte, isValue bool) {
+	below, ended := c.read(ctx, p, from, c.search.endOf(p.ID), func(key []byte, isValue bool) {
 		if c.search.Wanted[string(key)] && (isValue || hasValue[string(key)]) {
 			hasValue[string(key)] = isValue
 		}
@@ -174,9 +171,9 @@ func (c *keyChecker) mayHaveOpenTransaction(ctx context.Context, p *metadata.Par
 
 // read visits the misplaced keys from an offset on. Unless keys are wanted it stops at the first value. It returns the offset
 // below which it has seen no such value, and whether it has reached the end.
-func (c *keyChecker) read(ctx context.Context, p *metadata.Partition, from uint64, misplaced func(key []byte, isValue bool)) (below uint64, ended bool) {
+func (c *keyChecker) read(ctx context.Context, p *metadata.Partition, from, end uint64, misplaced func(key []byte, isValue bool)) (below uint64, ended bool) {
 	var r record.Record
-	below, end, mixed := from, c.search.endOf(p.ID), false
+	below, mixed := from, false
 	visit := func(offset uint64, _ batch.Batch, m batch.Frame) {
 		if r.Read(m.UserHeaders()); r.Key != nil && (c.Compacted || len(r.Key) > 0) && c.KeyHash.Partition(r.Key, c.topic.Partitions) != p.ID {
 			misplaced(r.Key, !r.Null)

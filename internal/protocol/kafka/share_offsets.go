@@ -209,8 +209,11 @@ func (g *shareGroup) checkReplay(r *request, all []dispatch.Change, starts []kms
 		}
 		s := all[start.Partition].Source
 		status := g.seen[s.Partition.Group]
-		err := r.conn.CheckReplay(r.ctx, s, status.StartOffset(), seekTarget(r, s.Partition, uint64(start.StartOffset)))
-		if err != nil {
+		err := r.conn.CheckReplay(r.ctx, r.session.Actor, s, status.StartOffset(), seekTarget(r, s.Partition, uint64(start.StartOffset)))
+		switch code, _ := galgo.CodeOf(err); {
+		case code.Retriable():
+			return newAPIError(kerr.CoordinatorLoadInProgress, "%s", detailOf(err))
+		case err != nil:
 			return newAPIError(kerr.PolicyViolation, "%s", detailOf(err))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -244,12 +245,19 @@ func TestGalgoFollowsTheHashOfACompactedTopic(t *testing.T) {
 
 func TestMisplacedJobsAreAProblemUntilTheyAreDone(t *testing.T) {
 	t.Parallel()
-	k := newKeyedTopic(t)
-	k.is(k.sendKeys(galgo.KeyHashLibrdkafka)+k.sendKeys(galgo.KeyHashKafka), "0")
-	k.ordered().awaitProblem("queue_keys_misplaced", true)
-	k.is(k.sendKeys(galgo.KeyHashLibrdkafka), "0") // Keys that agree with no hash settle none.
-	k.finish(3 * keyedKeys)
-	k.awaitProblem("queue_keys_misplaced", false)
+	disk := memdisk.New(memdisk.Options{})
+	t.Run("before", func(t *testing.T) {
+		k := keyedAt(t, withTopic(kafkatest.StartOn(t, disk, func(c *config.Config) { c.Cluster.LevelMax = int(schema.Level6) }), keyedPartitions)).ordered()
+		k.is(k.sendKeys(galgo.KeyHashLibrdkafka)+k.sendKeys(galgo.KeyHashKafka), "0")
+	})
+	t.Run("upgraded", func(t *testing.T) {
+		k := keyedAt(t, kafkatest.StartOn(t, disk))
+		k.Do("POST /v1/cluster/upgrade", "").Want(http.StatusNoContent)
+		k.awaitProblem("queue_keys_misplaced", true)
+		k.is(k.sendKeys(galgo.KeyHashLibrdkafka), "0") // Keys that agree with no hash settle none.
+		k.finish(3 * keyedKeys)
+		k.awaitProblem("queue_keys_misplaced", false)
+	})
 }
 
 func TestOwnPartitionerIsDeclared(t *testing.T) {
@@ -322,14 +330,43 @@ func TestNoSeekRunsJobsAgainWhoseKeysHaveMoved(t *testing.T) {
 	k.ok(err)
 }
 
-func TestASeekRunsJobsFromBeforeTheQueueAgain(t *testing.T) {
+// bury sends more to the partition of a key than one step of a search reads.
+func (k keyedTopic) bury(hash galgo.KeyHash, key []byte) {
+	plain := keyedAt(k.t, k.Node, kgo.ProducerBatchCompression(kgo.NoCompression()))
+	for range 40 {
+		k.ok(plain.producer.ProduceSync(k.t.Context(), &kgo.Record{Key: key, Value: make([]byte, 500_000), Partition: int32(hash.Partition(key, keyedPartitions))}).FirstErr())
+	}
+}
+
+func TestAnOrderedQueueTakesOnNoMisplacedBacklog(t *testing.T) {
 	t.Parallel()
-	k := newKeyedTopic(t)
-	k.is(k.sendKeys(galgo.KeyHashKafka), "0")
+	k, ctx, key := newKeyedTopic(t), t.Context(), nthKey(0)
+	create := func(name string, from client.Position) error {
+		_, err := k.own.Queue("t", name).Create(ctx, from, client.QueueOptions{Ordered: new(true)})
+		return err
+	}
 	k.is(k.sendKeys(galgo.KeyHashLibrdkafka), "0")
-	k.ordered().finish(2 * keyedKeys)
-	_, err := k.queue().Seek(t.Context(), client.QueueSeek{To: client.Beginning()})
-	k.ok(err)
+	k.bury(galgo.KeyHashLibrdkafka, key)
+	k.ok(create("agreeing", client.Beginning()))
+	k.ok(k.own.Queue("t", "agreeing").Delete(ctx, true))
+
+	at := galgo.KeyHashLibrdkafka.Partition(key, keyedPartitions)
+	for i := 0; ; i++ { // Only one message is misplaced, far into its partition.
+		if galgo.KeyHashLibrdkafka.Partition(nthKey(i), keyedPartitions) != at {
+			k.ok(k.producer.ProduceSync(ctx, &kgo.Record{Key: nthKey(i), Value: key, Partition: int32(at)}).FirstErr())
+			break
+		}
+	}
+	err := create("mixed", client.Beginning())
+	k.refuses(err, galgo.CodeKeyMisplaced)
+	k.is(strings.Contains(fmt.Sprint(err), "--from end"), "true")
+	k.ok(create("later", client.AtTime(time.Now())))
+	k.ok(create("work", client.End()))
+	_, err = k.queue().Seek(ctx, client.QueueSeek{To: client.Beginning()})
+	k.refuses(err, galgo.CodeInvalidOffset)
+
+	k.ok(k.setHash(galgo.KeyHashCustom))
+	k.ok(create("declared", client.Beginning()))
 }
 
 func TestDeletedQueueEndsTheCheckOfKeys(t *testing.T) {
