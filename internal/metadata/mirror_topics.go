@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 
 	"galgo"
@@ -207,6 +208,30 @@ func (s *state) forgetMirrored(t *Topic) {
 		s.mirrors.RemoveTopic(e)
 		s.mirrors.MarkIncomplete(e.Mirror, s.applied)
 	}
+}
+
+// MirrorStopsInForce yields the reasons why a topic or its partitions are not copied.
+func (v *View) MirrorStopsInForce(e *mirrors.Topic) iter.Seq[mirrors.Reason] {
+	return func(yield func(mirrors.Reason) bool) {
+		t, exists := v.TopicOfMirror(e)
+		if e.Gone != 0 && !yield(e.Gone) || !exists {
+			return
+		}
+		for p := range v.Partitions(t) {
+			stop, stopped := v.Mirrors().StopOf(p.Group)
+			if stopped && stop.AcceptedAt == 0 && !yield(stop.Reason) {
+				return
+			}
+		}
+	}
+}
+
+// MirrorHasStopped reports whether there is any such reason.
+func (v *View) MirrorHasStopped(e *mirrors.Topic) bool {
+	for range v.MirrorStopsInForce(e) {
+		return true
+	}
+	return false
 }
 
 // HasMirrorStop reports whether a partition of a topic that is not open has a stop with a reason.

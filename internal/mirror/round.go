@@ -50,11 +50,11 @@ var errTopicsChanged = errors.New("the mirrored topics are changing")
 
 // liveTopics leaves out those that have stopped, so that they hold up no others.
 func liveTopics(view *metadata.View, mirror uint64, only selection) []*mirrors.Topic {
-	return slices.DeleteFunc(topicsIn(view, mirror, only, mirrors.Following), func(t *mirrors.Topic) bool { return hasStopped(view, t) })
+	return slices.DeleteFunc(topicsIn(view, mirror, only, mirrors.Following), func(t *mirrors.Topic) bool { return view.MirrorHasStopped(t) })
 }
 
 func stoppedTopics(view *metadata.View, mirror uint64, only selection) []*mirrors.Topic {
-	return slices.DeleteFunc(topicsIn(view, mirror, only, mirrors.Following), func(t *mirrors.Topic) bool { return !hasStopped(view, t) })
+	return slices.DeleteFunc(topicsIn(view, mirror, only, mirrors.Following), func(t *mirrors.Topic) bool { return !view.MirrorHasStopped(t) })
 }
 
 // readRound also has the topics follow, even if it fails. It then returns only omissions. A final round has the groups' members
@@ -166,7 +166,7 @@ func (r *round) translateCommits(indexes map[string][]int) {
 
 func isLive(view *metadata.View, t *mirrors.Topic) bool {
 	now, exists := view.Mirrors().Topic(t.Mirror, t.Name)
-	return exists && now.Added == t.Added && now.Phase == mirrors.Following && !hasStopped(view, now)
+	return exists && now.Added == t.Added && now.Phase == mirrors.Following && !view.MirrorHasStopped(now)
 }
 
 // markIncomplete lets a round write its commits, but neither a point nor a time as of which the mirror is complete.

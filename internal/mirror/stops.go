@@ -3,7 +3,6 @@ package mirror
 import (
 	"context"
 	"fmt"
-	"iter"
 	"slices"
 
 	"galgo/internal/api/adminapi"
@@ -57,34 +56,11 @@ func firstStop(view *metadata.View, t *mirrors.Topic) (adminapi.MirrorStop, bool
 	return adminapi.MirrorStop{}, false
 }
 
-// stopsInForce yields the reasons why a topic or its partitions are not copied.
-func stopsInForce(view *metadata.View, t *mirrors.Topic) iter.Seq[mirrors.Reason] {
-	return func(yield func(mirrors.Reason) bool) {
-		if t.Gone != 0 && !yield(t.Gone) {
-			return
-		}
-		local, _ := view.TopicOfMirror(t)
-		for p := range view.Partitions(local) {
-			stop, stopped := view.Mirrors().StopOf(p.Group)
-			if stopped && stop.AcceptedAt == 0 && !yield(stop.Reason) {
-				return
-			}
-		}
-	}
-}
-
 func isDeleted(t *mirrors.Topic) bool { return t.Gone == mirrors.Deleted }
-
-func hasStopped(view *metadata.View, t *mirrors.Topic) bool {
-	for range stopsInForce(view, t) {
-		return true
-	}
-	return false
-}
 
 // mayResume reports whether a topic has stopped, and Accept can end all its stops.
 func mayResume(view *metadata.View, t *mirrors.Topic) (may bool) {
-	for reason := range stopsInForce(view, t) {
+	for reason := range view.MirrorStopsInForce(t) {
 		if reason != mirrors.Expired && reason != mirrors.Tombstones && reason != mirrors.Unreadable {
 			return false
 		}
@@ -95,7 +71,7 @@ func mayResume(view *metadata.View, t *mirrors.Topic) (may bool) {
 
 // lacksItsHistory reports whether a topic has stopped for another reason than that its source has deleted it or begun it again.
 func lacksItsHistory(view *metadata.View, t *mirrors.Topic) bool {
-	for reason := range stopsInForce(view, t) {
+	for reason := range view.MirrorStopsInForce(t) {
 		if reason != mirrors.Deleted && reason != mirrors.Recreated && reason != mirrors.Purged {
 			return true
 		}

@@ -9,7 +9,6 @@ import (
 	"galgo/internal/api/adminapi"
 	"galgo/internal/api/topicname"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/mirror/source"
 )
@@ -27,7 +26,7 @@ func (c *copying) findOrphans(ctx context.Context, view *metadata.View, from sou
 	for t := range view.Mirrors().Topics(c.mirror) {
 		switch {
 		case !slices.ContainsFunc(withdrawn, func(b policy.Binding) bool { return b.DeniesReadsOf(t.Name) }):
-		case hasStop(view, t):
+		case view.MirrorHasStopped(t):
 			c.orphans = append(c.orphans, t.Name)
 		default:
 			unsure[t.Name] = t.SourceID
@@ -47,20 +46,6 @@ func (c *copying) findOrphans(ctx context.Context, view *metadata.View, from sou
 	}
 	c.orphans = append(c.orphans, slices.Sorted(maps.Keys(unsure))...)
 	return nil
-}
-
-func hasStop(view *metadata.View, t *mirrors.Topic) bool {
-	local, exists := view.TopicOfMirror(t)
-	if !exists {
-		return false
-	}
-	for p := range view.Partitions(local) {
-		stop, stopped := view.Mirrors().StopOf(p.Group)
-		if stopped && stop.AcceptedAt == 0 {
-			return true
-		}
-	}
-	return t.Gone != 0
 }
 
 // orphanUnder returns "" unless a denial covers such a copy.
