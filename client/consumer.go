@@ -261,7 +261,7 @@ func (k *Consumer) handle(ctx context.Context, b *Batch, handle func(context.Con
 	}
 	for m := range b.Messages() {
 		if err := handle(ctx, m); err != nil {
-			k.strategy = galgo.FromOffset(m.Offset) // redeliver the message that failed
+			k.strategy, k.cursor.watch.next = galgo.FromOffset(m.Offset), m.Offset // redeliver the message that failed
 			return err
 		}
 		if keeps {

@@ -34,6 +34,11 @@ type cursor struct {
 
 // poll fills a batch. It leaves it empty unless the messages continue those that were read before.
 func (p *cursor) poll(ctx context.Context, from galgo.PollingStrategy, b *Batch) (bookmark.Verdict, error) {
+	due := p.watch.due
+	if due != nil {
+		p.watch.due, b.count, b.records = nil, 0, nil
+		return bookmark.Unsure, due
+	}
 	if from.Kind == galgo.PollNext {
 		from = cmp.Or(p.watch.again, from)
 	}

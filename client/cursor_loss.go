@@ -21,6 +21,7 @@ type lossWatch struct {
 	lostBelow   uint64 // where the last reported loss has ended, until a poll has messages again
 	// again replaces a poll from the stored offset while that is past messages which the caller has not got.
 	again galgo.PollingStrategy
+	due   *LostError // for the next poll to report
 }
 
 // beginWatch precedes the first poll. It leaves a refusal to that poll, whose error says more.
@@ -67,8 +68,14 @@ func (p *cursor) checkLoss(ctx context.Context, from galgo.PollingStrategy, b *B
 		return err
 	case lost == nil:
 		return nil
+	case !lost.Purged:
+		p.takeBack(ctx, p.watch.lostBelow)
+	case p.request.AutoCommit && expected == 0: // Only a deletion of the offset would undo the commit, and not every member may.
+		p.watch.due = lost
+		return nil
+	default:
+		p.repeatFrom(0)
 	}
-	p.takeBack(ctx, p.watch.lostBelow)
 	return lost
 }
 
@@ -81,15 +88,12 @@ func (p *cursor) repeatFrom(offset uint64) {
 // takeBack undoes the auto-commit of a poll, so that the messages from an offset on come again, also to the next process.
 // An error here must not cost the report of a loss.
 func (p *cursor) takeBack(ctx context.Context, offset uint64) {
-	var err error
-	switch r := p.request; {
-	case !r.AutoCommit:
-	case offset == 0:
-		err = p.client.DeleteOffset(ctx, r.Consumer, r.Stream, r.Topic, r.Partition)
-	default:
-		err = p.client.StoreOffset(ctx, r.Consumer, r.Stream, r.Topic, r.Partition, offset-1)
+	r := p.request
+	if !r.AutoCommit {
+		return
 	}
 	p.watch.again = galgo.PollingStrategy{}
+	err := p.client.StoreOffset(ctx, r.Consumer, r.Stream, r.Topic, r.Partition, offset-1)
 	if err != nil {
 		p.repeatFrom(offset)
 	}

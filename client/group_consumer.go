@@ -233,7 +233,7 @@ func (k *GroupConsumer) join(ctx context.Context) error {
 	}
 	for _, p := range k.positions { // A topic that was created again has ended the membership too, and that may be a loss.
 		w := p.watch
-		*p = partitionState{cursor: cursor{client: k.client, request: p.request, watch: lossWatch{begun: w.begun, incarnation: w.incarnation, next: w.next}}}
+		*p = partitionState{cursor: cursor{client: k.client, request: p.request, watch: lossWatch{begun: w.begun, incarnation: w.incarnation, next: w.next, due: w.due}}}
 	}
 	return nil
 }
@@ -349,6 +349,7 @@ func (k *GroupConsumer) handle(ctx context.Context, b *Batch, handle func(contex
 	}
 	for m := range b.Messages() {
 		if err := handle(ctx, b.PartitionID, m); err != nil {
+			k.positionOf(b.PartitionID).watch.next = m.Offset
 			return err
 		}
 		if keeps {
