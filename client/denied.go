@@ -50,7 +50,7 @@ var commandNeeds = map[permission.Name][]wire.Command{
 
 // ownerRules completes the refusals that also depend on who owns a group or a consumer.
 var ownerRules = map[wire.Command]string{
-	wire.CommandDeleteConsumerGroup:  ", and has neither created the group nor the role admin with it",
+	wire.CommandDeleteConsumerGroup:  ", and is neither the group's owner nor has the role admin with it",
 	wire.CommandStoreConsumerOffset:  offsetOfOther,
 	wire.CommandDeleteConsumerOffset: offsetOfOther,
 }

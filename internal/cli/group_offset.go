@@ -131,7 +131,7 @@ func offsetSet(ctx context.Context, e *env, p offsetTarget, args []string) error
 // sayWhoMayCommit warns an operator who prepares an offset for the program of another user.
 func sayWhoMayCommit(e *env, c galgo.Consumer) {
 	if key, _ := c.OffsetKey(); c.Kind == galgo.ConsumerSingle && key > metadata.SharedConsumerMax {
-		e.say("If the consumer is new, it now belongs to you. Where ACLs are enforced, another user needs read_topic to commit under it, or:\n  galgo acl add USER read --group %s", shellWord(c.ID.String()))
+		e.say("If the consumer is new, it now belongs to you. To let another user commit under it:\n  galgo user grant USER consumer TOPIC --group %s", shellWord(c.ID.String()))
 	}
 }
 

@@ -93,5 +93,5 @@ func WhyNotOnGroup(op policy.ACLOperation, group string) string {
 	if op == policy.ACLDelete {
 		verb, role = "delete", "admin"
 	}
-	return fmt.Sprintf("the user may not %s group %q: that needs the role %s with this group, or manage_topic, unless the user has created it", verb, group, role)
+	return fmt.Sprintf("the user may not %s group %q: that needs the role %s with this group, or manage_topic, unless the user owns the group", verb, group, role)
 }

@@ -16,10 +16,10 @@ var needs = map[permission.Name][]string{
 	permission.ManageTopics:  {"POST " + streamPath + "/topics"},
 	permission.ReadTopic: {
 		"GET " + topicPath, "GET " + topicPath + "/consumer-groups", "POST " + topicPath + "/consumer-groups",
-		"GET " + topicPath + "/consumer-groups/{group}", "DELETE " + topicPath + "/consumer-groups/{group}",
+		"GET " + topicPath + "/consumer-groups/{group}",
 	},
 	permission.ManageTopic: {
-		"PUT " + topicPath, "DELETE " + topicPath, "DELETE " + topicPath + "/purge",
+		"PUT " + topicPath, "DELETE " + topicPath, "DELETE " + topicPath + "/purge", "DELETE " + topicPath + "/consumer-groups/{group}",
 		"POST " + topicPath + "/partitions", "DELETE " + topicPath + "/partitions", "DELETE " + topicPath + "/partitions/{partition}",
 	},
 }
