@@ -2,12 +2,12 @@ package broker
 
 import (
 	"context"
+	"slices"
 
 	"galgo"
-	"galgo/internal/api/topicname"
 	"galgo/internal/backend"
+	"galgo/internal/broker/audit"
 	"galgo/internal/broker/await"
-	"galgo/internal/broker/dispatch"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/queues"
@@ -17,55 +17,93 @@ import (
 // Sends are checked while a topic has an ordered queue. A new queue and a seek back also take on older messages, whose keys may
 // have later jobs in other partitions, which would not wait for them. So those messages are read first, all of them.
 
-// CheckNewQueue returns a *galgo.Error if an ordered queue would begin with jobs whose keys agree with no one hash. All other
-// errors are left to CreateQueue, so a user without the permission learns nothing about keys.
-func (c *Conn) CheckNewQueue(ctx context.Context, who schema.Actor, t *metadata.Topic, d queues.Definition) error {
-	if d.Patch.Ordered == nil || !*d.Patch.Ordered || d.Start.Latest || !hasHashedKeys(t) {
-		return nil
+// KeyFit has the hashes with which all keys of a backlog agree. The zero value says nothing.
+type KeyFit struct {
+	topic  *metadata.Topic
+	hashes schema.KeyHashes
+}
+
+// CheckNewQueue returns a *galgo.Error if a user may not create an ordered queue, or that would begin with jobs whose keys agree
+// with no one hash. All other errors are left to CreateQueue, so a user without the permission learns nothing about keys.
+func (c *Conn) CheckNewQueue(ctx context.Context, who schema.Actor, t *metadata.Topic, d queues.Definition) (none KeyFit, _ error) {
+	if d.Patch.Ordered == nil || !*d.Patch.Ordered {
+		return none, nil
 	}
 	if !c.Refresh(ctx) {
-		return ErrorOf(galgo.CodeTransientNotAccepted)
+		return none, ErrorOf(galgo.CodeTransientNotAccepted)
 	}
-	view := c.View()
-	if view.CheckQueueChange(who, &queues.Change{Action: queues.Create, Stream: t.Stream, Topic: t.ID, TopicCreatedAt: t.CreatedAt, Definition: d}) != nil {
-		return nil
+	view, change := c.View(), queues.Change{Action: queues.Create, Stream: t.Stream, Topic: t.ID, TopicCreatedAt: t.CreatedAt, Definition: d}
+	if view.CheckQueueChange(who, &change) != nil {
+		return none, nil
 	}
-	var backlog []fetch.Jobs
+	e, _ := entryOf(view, t.Stream, t.ID)
+	if !view.Queues().HasOrdered(t.Stream, t.ID) && !view.Allows(who, metadata.RuleConfigureTopic, t.Stream, t.ID) {
+		action, about := audit.DescribeQueueChange(view, change)
+		c.Audit(who, action, galgo.CodeUnauthorized, about...)
+		return none, galgo.Errorf(galgo.CodeUnauthorized, "the first ordered queue of topic %q restricts its producers and its partitions, so it needs the role admin on the topic, or manage_topic", e.FullName())
+	}
+	if d.Start.Latest || !hasHashedKeys(e.Topic) {
+		return none, nil
+	}
+	backlog, err := c.backlogSince(ctx, view, e.Topic, d.Start.Time)
+	if err != nil {
+		return none, err
+	}
+	fit, job, err := c.searchBacklog(ctx, who, e.Topic, backlog)
+	if job == nil {
+		return fit, err
+	}
+	return none, galgo.Errorf(galgo.CodeInvalidOffset, "the ordered queue %q is not created, because the key of message %d:%d belongs to another partition, and would run out of order; "+
+		"run the older jobs with a queue that is not ordered, and begin this one with --from at a time after the partitions or the producers' hash have changed. "+
+		"Only if a partitioner of your own has placed all keys, run galgo topic update %s --key-hash custom", d.Name, job.partition, job.offset, e.FullName())
+}
+
+// backlogSince returns the messages that were stored from a time in µs on.
+func (c *Conn) backlogSince(ctx context.Context, view *metadata.View, t *metadata.Topic, since uint64) (backlog []fetch.Jobs, _ error) {
 	for p := range view.Partitions(t) {
 		backlog = append(backlog, fetch.Jobs{Partition: p})
 	}
-	if d.Start.Time > 0 {
-		code := c.fetcher.Overlap(ctx, len(backlog), func(i int) galgo.Code {
-			spot, _, code := c.fetcher.PeekAs(ctx, backlog[i].Partition, backend.PollRequest{Strategy: galgo.FromTimestamp(d.Start.Time), Uncommitted: true}, false)
-			backlog[i].From = spot.Offset
-			return code
-		})
-		if code != galgo.CodeOK {
-			return ErrorOf(code)
-		}
+	if since == 0 {
+		return backlog, nil
 	}
-	job, err := c.searchBacklog(ctx, who, t, backlog)
-	if job == nil {
-		return err
+	code := c.fetcher.Overlap(ctx, len(backlog), func(i int) galgo.Code {
+		spot, _, code := c.fetcher.PeekAs(ctx, backlog[i].Partition, backend.PollRequest{Strategy: galgo.FromTimestamp(since), Uncommitted: true}, false)
+		backlog[i].From = spot.Offset
+		return code
+	})
+	if code != galgo.CodeOK {
+		return nil, ErrorOf(code)
 	}
-	s, _ := view.Stream(galgo.NumericID(t.Stream))
-	return galgo.Errorf(galgo.CodeKeyMisplaced, "the ordered queue %q is not created, because the key of message %d:%d belongs to another partition, and would run out of order; "+
-		"begin with --from end, or at a time after the partitions or the producers' hash have changed. Declare a partitioner of your own with galgo topic update %s --key-hash custom",
-		d.Name, job.partition, job.offset, topicname.Join(s.Name, t.Name))
+	return backlog, nil
 }
 
-// CheckReplay returns a *galgo.Error if a seek would make an ordered queue run jobs whose keys belong to other partitions.
-func (c *Conn) CheckReplay(ctx context.Context, who schema.Actor, s dispatch.Source, from, to uint64) error {
-	t := c.View().TopicOfQueue(s.Queue)
-	if to >= from || !s.Queue.Own.Ordered || t == nil || !hasHashedKeys(t) {
+// CheckReplay returns a *galgo.Error if a seek would make an ordered queue run jobs whose keys belong to other partitions. The jobs
+// of each move go from its target to below the present start.
+func (c *Conn) CheckReplay(ctx context.Context, who schema.Actor, q *queues.Queue, moves []fetch.Jobs) (none KeyFit, _ error) {
+	t := c.View().TopicOfQueue(q)
+	if !q.Own.Ordered || t == nil || !hasHashedKeys(t) {
+		return none, nil
+	}
+	fit, job, err := c.searchBacklog(ctx, who, t, slices.DeleteFunc(moves, func(m fetch.Jobs) bool { return m.From >= m.Below }))
+	if job == nil {
+		return fit, err
+	}
+	return none, galgo.Errorf(galgo.CodeInvalidOffset, "the ordered queue %q cannot go back to job %d:%d, whose key belongs to another partition, and would run out of order; "+
+		"seek to a time after the partitions or the hash have changed, or run the older jobs with a queue that is not ordered", q.Name, job.partition, job.offset)
+}
+
+// SettleBacklog makes later sends agree with the backlog that an ordered queue has taken on. The first of them would settle the hash
+// by the newest keys alone.
+func (c *Conn) SettleBacklog(ctx context.Context, fit KeyFit) error {
+	t := fit.topic
+	if t == nil || fit.hashes == schema.AllKeyHashes || !c.View().ChecksKeys(t) {
 		return nil
 	}
-	job, err := c.searchBacklog(ctx, who, t, []fetch.Jobs{{Partition: s.Partition, From: to, Below: from}})
-	if job == nil {
-		return err
+	k := metadata.KeySettlement{Stream: t.Stream, Topic: t.ID, CreatedAt: t.CreatedAt, Partitions: t.Partitions, Found: fit.hashes, Fitting: fit.hashes}
+	if !c.proposeSettlement(ctx, k) {
+		return galgo.Errorf(galgo.CodeTransientNotCommitted, "the hash of an ordered queue's keys could not be recorded, because this node reaches no majority; see galgo cluster status")
 	}
-	return galgo.Errorf(galgo.CodeInvalidOffset, "the ordered queue %q cannot go back to job %d:%d, whose key belongs to another partition, and would run out of order; "+
-		"seek to a time after the partitions or the hash have changed, or run the older jobs with a queue that is not ordered", s.Queue.Name, job.partition, job.offset)
+	return nil
 }
 
 type jobPlace struct {
@@ -73,21 +111,26 @@ type jobPlace struct {
 	offset    uint64
 }
 
-// searchBacklog returns nil if all keys agree with one of the hashes that the topic may still get. Otherwise it returns a job that
-// disagrees with the hash of the newest keys.
-func (c *Conn) searchBacklog(ctx context.Context, who schema.Actor, t *metadata.Topic, backlog []fetch.Jobs) (misplaced *jobPlace, _ error) {
+// searchBacklog tries each hash that the topic may still get. If none fits, it returns a job that disagrees with that of the newest keys.
+func (c *Conn) searchBacklog(ctx context.Context, who schema.Actor, t *metadata.Topic, backlog []fetch.Jobs) (_ KeyFit, misplaced *jobPlace, _ error) {
+	fit := KeyFit{topic: t}
 	left, _ := t.Options.SettledHashes()
 	for hash := c.fetcher.KeyHash(ctx, c.View(), t); !left.IsEmpty(); left &^= schema.OnlyKeyHash(hash) {
 		hash = left.Choose(hash)
 		job, err := c.searchUnder(ctx, who, t, hash, backlog)
-		if job == nil {
-			return nil, err
-		}
-		if misplaced == nil {
+		switch {
+		case err != nil:
+			return KeyFit{}, nil, err
+		case job == nil:
+			fit.hashes |= schema.OnlyKeyHash(hash)
+		case misplaced == nil:
 			misplaced = job
 		}
 	}
-	return misplaced, nil
+	if fit.hashes.IsEmpty() {
+		return KeyFit{}, misplaced, nil
+	}
+	return fit, nil, nil
 }
 
 // searchUnder reads for as long as the request may take. The node remembers how far it has come, so retries reach any end.

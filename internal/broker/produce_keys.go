@@ -188,8 +188,12 @@ func (c *Conn) settleKeys(ctx context.Context, s *Session, view *metadata.View, 
 			k.Found = sample.Fitting
 		}
 	}
-	reply, ok := own.propose(ctx, metadata.Request{Operation: schema.OperationSettleKeys, Body: k.Encode()}, nil)
-	return ok && reply.Outcome == metadata.OutcomeReply && own.Reach(ctx, reply.Op)
+	return own.proposeSettlement(ctx, k)
+}
+
+func (c *Conn) proposeSettlement(ctx context.Context, k metadata.KeySettlement) bool {
+	reply, ok := c.propose(ctx, metadata.Request{Operation: schema.OperationSettleKeys, Body: k.Encode()}, nil)
+	return ok && reply.Outcome == metadata.OutcomeReply && c.Reach(ctx, reply.Op)
 }
 
 // producerSettings says how a producer gets the hash with each name.

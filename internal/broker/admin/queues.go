@@ -14,6 +14,7 @@ import (
 	"galgo/internal/api/position"
 	"galgo/internal/broker"
 	"galgo/internal/broker/dispatch"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/queues"
@@ -93,11 +94,15 @@ func createQueue(c Caller, r adminapi.QueueCreation) (none adminapi.QueueInfo, _
 		return none, err
 	}
 	d := queues.Definition{Name: r.Name, Start: queues.Start{Latest: r.AtEnd, Time: r.AtTime}, Patch: patchOf(r.QueuePatch)}
-	err = c.Conn().CheckNewQueue(c.Context(), who.Actor, e.Topic, d)
+	fit, err := c.Conn().CheckNewQueue(c.Context(), who.Actor, e.Topic, d)
 	if err != nil {
 		return none, err
 	}
 	if _, err := c.Conn().CreateQueue(c.Context(), who, e.Topic, d); err != nil {
+		return none, err
+	}
+	err = c.Conn().SettleBacklog(c.Context(), fit)
+	if err != nil {
 		return none, err
 	}
 	q, err := openQueue(c, r.NamedQueue, policy.ACLRead, "")
@@ -203,20 +208,22 @@ func (c queueCall) planSeek(r adminapi.QueueSeek) ([]adminapi.QueueMove, error) 
 	if code != galgo.CodeOK {
 		return nil, broker.ErrorOf(code)
 	}
+	replayed := make([]fetch.Jobs, len(moves))
 	for i, m := range moves {
 		if r.To.Kind == galgo.PollFromOffset && r.To.Value > ends[i] {
 			return nil, galgo.Errorf(galgo.CodeInvalidOffset, "queue %q cannot move to offset %d, because partition %d ends at %d", c.Name, r.To.Value, m.Partition, ends[i])
 		}
-		err := c.Conn().CheckReplay(c.Context(), c.Session().Actor, sources[i], m.From, m.To)
-		if err != nil {
-			return nil, err
-		}
+		replayed[i] = fetch.Jobs{Partition: sources[i].Partition, From: m.To, Below: m.From}
 		// Even a seek into the past skips delayed messages, because their offsets say when they were sent.
 		if m.From < m.To && !r.Force && !r.DryRun {
 			return nil, galgo.Errorf(metadata.GroupInUse, "queue %q has not moved, because it would skip unfinished messages, which may be delayed ones, from offset %d of partition %d on; seek to that offset, or force the seek", c.Name, m.From, m.Partition)
 		}
 	}
-	return moves, nil
+	fit, err := c.Conn().CheckReplay(c.Context(), c.Session().Actor, c.Queue.Queue, replayed)
+	if err == nil && !r.DryRun {
+		err = c.Conn().SettleBacklog(c.Context(), fit)
+	}
+	return moves, err
 }
 
 func (c queueCall) locate(p *metadata.Partition, to galgo.PollingStrategy, clock position.Clock) (offset, end uint64, failure galgo.Code) {

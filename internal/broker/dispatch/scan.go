@@ -131,6 +131,9 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 		return
 	}
 	found := scanner{Scan: queue.Scan{From: r.status.Next, To: r.status.Next}, ordered: r.settings.Ordered}
+	if found.ordered && r.checksKeys() {
+		found.checkedSince = r.source.Queue.CreatedAt
+	}
 	r.fetcher.LacksCold = false
 	code := r.readNew(&found, wanted, stats, ahead == 0 && r.status.Available == 0 && r.scanFailure == galgo.CodeOK)
 	if found.To > found.From {
@@ -146,6 +149,15 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 	r.scanIsCold = code != galgo.CodeOK && r.fetcher.LacksCold
 	s.mu.Unlock()
 }
+
+func (r *runner) checksKeys() bool {
+	view := r.fetcher.View()
+	t, exists := view.TopicOf(r.source.Partition)
+	return exists && view.ChecksKeys(t)
+}
+
+// hiddenKey stands for any key that a producer has hashed and not sent.
+var hiddenKey = []byte{}
 
 // orderHiddenKeys gives all messages one key if the producers of the topic do not send theirs. The node that has taken the first
 // such message has settled that before, but this one may not know yet.
@@ -173,7 +185,7 @@ func (r *runner) orderHiddenKeys(found *scanner) {
 	}
 	var runs []queue.Run
 	for _, run := range found.Runs {
-		run.Key = queue.HashKey([]byte{})
+		run.Key = queue.HashKey(hiddenKey)
 		runs = queue.AppendRun(runs, run)
 	}
 	found.Runs = runs
@@ -259,6 +271,10 @@ type scanner struct {
 	header  HeaderFinder
 	parsed  record.Record
 
+	// checkedSince is when the server began to check the keys of sends, in µs. Nothing tells whether an older message without a key
+	// has come from one of Iggy's SDKs, which hide theirs.
+	checkedSince uint64
+
 	// Neighbours often have the same time of delivery.
 	lastHeader []byte
 	lastRun    queue.Run
@@ -276,7 +292,11 @@ func (s *scanner) addMessages(m *fetch.Messages) {
 			if s.ordered {
 				s.parsed.Read(headers)
 			}
-			s.add(b.BaseOffset()+uint64(it.Frame().OffsetDelta()), 1, s.parsed.Key, s.header.In(headers))
+			key := s.parsed.Key
+			if key == nil && b.BaseTimestamp() < s.checkedSince && !record.IsGeneratedID(it.Frame().ID()) {
+				key = hiddenKey
+			}
+			s.add(b.BaseOffset()+uint64(it.Frame().OffsetDelta()), 1, key, s.header.In(headers))
 		}
 	}
 }

@@ -65,6 +65,7 @@ type Service struct {
 	times       TimeIndex
 	uploadTimes TimeIndex // within uploaded segments; it is not saved
 	keys        keyChecks
+	jobKeys     jobChecks
 	samples     keySamples
 	scanners    sync.Map     // user id to *scanner
 	unfinished  atomic.Int64 // bytes; see complete

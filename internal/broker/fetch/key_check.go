@@ -1,7 +1,6 @@
 package fetch
 
 import (
-	"cmp"
 	"context"
 	"math"
 
@@ -77,8 +76,6 @@ type placement struct {
 	group, generation uint64
 	partitions        uint32
 	hash              galgo.KeyHash
-	queueEpoch        uint64 // 0 unless the check follows a queue
-	from              uint64 // where any other check has begun
 }
 
 // keyChecker is the state of one check.
@@ -88,11 +85,13 @@ type keyChecker struct {
 	topic   *metadata.Topic
 	search  KeySearch
 	left    int // bytes
+
+	passesDeadLetters bool
 }
 
 // CheckKeys continues the check of a topic until ctx ends, and searches for the wanted keys. It checks no permission.
 func (f *Fetcher) CheckKeys(ctx context.Context, view *metadata.View, t *metadata.Topic, search KeySearch) KeyCheck {
-	c := keyChecker{KeyCheck{Partitions: t.Partitions, KeyHash: f.KeyHash(ctx, view, t), Compacted: t.Options.Configs.Compacted()}, f, t, search, keyCheckBytes}
+	c := keyChecker{KeyCheck{Partitions: t.Partitions, KeyHash: f.KeyHash(ctx, view, t), Compacted: t.Options.Configs.Compacted()}, f, t, search, keyCheckBytes, false}
 	if len(search.Wanted) > 0 {
 		c.left, c.Holders = keySearchBytes, map[string][]uint32{}
 	}
@@ -111,33 +110,10 @@ func (f *Fetcher) CheckKeys(ctx context.Context, view *metadata.View, t *metadat
 	return c.KeyCheck
 }
 
-// Jobs are the messages of a partition from the first that a queue has not finished, or that it is about to take on.
-type Jobs struct {
-	Partition *metadata.Partition
-	Epoch     uint64 // of the queue there, see queue.Status; 0 if it does not have them yet
-	From      uint64
-	Below     uint64 // 0 if they go on to the end
-}
-
-// FindMisplaced continues the search for a job whose key has another partition under a hash, and returns its offset. If it finds
-// none, it returns how far it has come, and whether that is the end. It checks no permission.
-func (f *Fetcher) FindMisplaced(ctx context.Context, t *metadata.Topic, hash galgo.KeyHash, jobs Jobs) (offset uint64, found, ended bool) {
-	p, checks := jobs.Partition, &f.service.keys
-	at := placement{group: p.Group, generation: p.PurgeGeneration, partitions: t.Partitions, hash: hash, queueEpoch: jobs.Epoch}
-	if jobs.Epoch == 0 {
-		at.from = jobs.From
-	}
-	end := cmp.Or(jobs.Below, noEnd)
-	c := keyChecker{KeyCheck{Partitions: t.Partitions, KeyHash: hash}, f, t, KeySearch{}, keyCheckBytes}
-	offset, ended = c.read(ctx, p, max(jobs.From, checks.Get(at)), end, func([]byte, bool) {})
-	checks.Set(at, offset)
-	return offset, c.Mixed && offset < end, ended
-}
-
 // resume checks a compacted partition from where the last check has stopped, and reports whether it has stopped
 // at a later offset that is not the end. A fixed end counts too, or a search would end with the partition that uses up its bytes.
 func (c *keyChecker) resume(ctx context.Context, p *metadata.Partition, stats *partition.Snapshot) bool {
-	at, checks := placement{group: p.Group, generation: p.PurgeGeneration, partitions: c.topic.Partitions, hash: c.KeyHash}, &c.fetcher.service.keys
+	at, checks := placement{p.Group, p.PurgeGeneration, c.topic.Partitions, c.KeyHash}, &c.fetcher.service.keys
 	from, hasValue := checks.Get(at), map[string]bool{}
 	if isCurrent := !stats.Remote && !stats.Behind && !stats.Unknown && !stats.CatchingUp && stats.Generation == p.PurgeGeneration; isCurrent && from > 0 && from >= stats.HighWatermark() {
 		return false
@@ -175,7 +151,8 @@ func (c *keyChecker) read(ctx context.Context, p *metadata.Partition, from, end 
 	var r record.Record
 	below, mixed := from, false
 	visit := func(offset uint64, _ batch.Batch, m batch.Frame) {
-		if r.Read(m.UserHeaders()); r.Key != nil && (c.Compacted || len(r.Key) > 0) && c.KeyHash.Partition(r.Key, c.topic.Partitions) != p.ID {
+		r.Read(m.UserHeaders())
+		if c.isMisplaced(&r, p.ID) {
 			misplaced(r.Key, !r.Null)
 			mixed = mixed || !r.Null
 		}
@@ -197,4 +174,11 @@ func (c *keyChecker) read(ctx context.Context, p *metadata.Partition, from, end 
 		from, c.left = next, c.left-bytes
 	}
 	return below, below >= end
+}
+
+func (c *keyChecker) isMisplaced(r *record.Record, partition uint32) bool {
+	if r.Key == nil || len(r.Key) == 0 && !c.Compacted || c.KeyHash.Partition(r.Key, c.topic.Partitions) == partition {
+		return false
+	}
+	return !c.passesDeadLetters || r.LastHeader(record.HeaderDeadLetterTopic) == nil
 }

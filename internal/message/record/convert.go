@@ -27,7 +27,7 @@ func (d *Decoder) Decode(m galgo.Message, r *galgo.Record) {
 	d.reserved.reset()
 	*r = galgo.Record{Topic: r.Topic, Partition: r.Partition, Offset: m.Offset, Value: m.Payload, Headers: r.Headers[:0],
 		Time: TimeOf(m.Timestamp), StoredAt: TimeOf(m.ServerTimestamp)}
-	if !isGeneratedID(m.ID) {
+	if !IsGeneratedID(m.ID) {
 		r.ID = m.ID
 	}
 	if !d.decodeHeaders(m.UserHeaders, r) {

@@ -138,8 +138,9 @@ func CodecInID(id [16]byte) uint8 {
 	return id[atIDCodec]
 }
 
-// isGeneratedID reports whether a Converter has made the id. It checks enough bits that a random id is not taken for one.
-func isGeneratedID(id [16]byte) bool {
+// IsGeneratedID reports whether a Converter has made the id, for a record of Kafka's. It checks enough bits that a random id is not
+// taken for one.
+func IsGeneratedID(id [16]byte) bool {
 	const recordsMax, codecsMax = 1 << 18, 8
 	return string(id[atIDMark:atIDCodec]) == idMark && le.Uint32(id[:]) <= recordsMax && id[atIDCodec] < codecsMax
 }

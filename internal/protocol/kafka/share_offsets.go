@@ -13,6 +13,7 @@ import (
 	"galgo"
 	"galgo/internal/api/permission"
 	"galgo/internal/broker/dispatch"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/queues"
@@ -145,7 +146,7 @@ func (g *shareGroup) seekQueue(r *request, item kmsg.AlterShareGroupOffsetsReque
 		}
 		if !d.failed() {
 			changes = startsOf(r, t, q)
-			d = g.checkReplay(r, changes, item.Partitions)
+			d = g.checkReplay(r, q, changes, item.Partitions)
 		}
 		if d.failed() {
 			changes = nil
@@ -202,20 +203,24 @@ func (g *shareGroup) checkReset(r *request, t *metadata.Topic, q *queues.Queue, 
 	return apiError{}
 }
 
-func (g *shareGroup) checkReplay(r *request, all []dispatch.Change, starts []kmsg.AlterShareGroupOffsetsRequestTopicPartition) apiError {
+func (g *shareGroup) checkReplay(r *request, q *queues.Queue, all []dispatch.Change, starts []kmsg.AlterShareGroupOffsetsRequestTopicPartition) apiError {
+	var moves []fetch.Jobs
 	for _, start := range starts {
-		if uint(start.Partition) >= uint(len(all)) {
-			continue
+		if uint(start.Partition) < uint(len(all)) {
+			p := all[start.Partition].Source.Partition
+			status := g.seen[p.Group]
+			moves = append(moves, fetch.Jobs{Partition: p, From: seekTarget(r, p, uint64(start.StartOffset)), Below: status.StartOffset()})
 		}
-		s := all[start.Partition].Source
-		status := g.seen[s.Partition.Group]
-		err := r.conn.CheckReplay(r.ctx, r.session.Actor, s, status.StartOffset(), seekTarget(r, s.Partition, uint64(start.StartOffset)))
-		switch code, _ := galgo.CodeOf(err); {
-		case code.Retriable():
-			return newAPIError(kerr.CoordinatorLoadInProgress, "%s", detailOf(err))
-		case err != nil:
-			return newAPIError(kerr.PolicyViolation, "%s", detailOf(err))
-		}
+	}
+	fit, err := r.conn.CheckReplay(r.ctx, r.session.Actor, q, moves)
+	if err == nil {
+		err = r.conn.SettleBacklog(r.ctx, fit)
+	}
+	switch code, _ := galgo.CodeOf(err); {
+	case code.Retriable():
+		return newAPIError(kerr.CoordinatorLoadInProgress, "%s", detailOf(err))
+	case err != nil:
+		return newAPIError(kerr.PolicyViolation, "%s", detailOf(err))
 	}
 	return apiError{}
 }

@@ -358,8 +358,8 @@ func TestAnOrderedQueueTakesOnNoMisplacedBacklog(t *testing.T) {
 		}
 	}
 	err := create("mixed", client.Beginning())
-	k.refuses(err, galgo.CodeKeyMisplaced)
-	k.is(strings.Contains(fmt.Sprint(err), "--from end"), "true")
+	k.refuses(err, galgo.CodeInvalidOffset)
+	k.is(strings.Contains(fmt.Sprint(err), "--from at a time"), "true")
 	k.ok(create("later", client.AtTime(time.Now())))
 	k.ok(create("work", client.End()))
 	_, err = k.queue().Seek(ctx, client.QueueSeek{To: client.Beginning()})
@@ -367,6 +367,89 @@ func TestAnOrderedQueueTakesOnNoMisplacedBacklog(t *testing.T) {
 
 	k.ok(k.setHash(galgo.KeyHashCustom))
 	k.ok(create("declared", client.Beginning()))
+}
+
+func TestABacklogSettlesTheHashHoweverOldItsKeysAre(t *testing.T) {
+	t.Parallel()
+	for _, from := range []client.Position{client.Beginning(), client.End()} {
+		k, ctx := newKeyedTopic(t), t.Context()
+		k.is(k.sendKeys(galgo.KeyHashLibrdkafka), "0")
+		for i := range 100 * keyedPartitions { // No sample has a key then.
+			k.producer.Produce(ctx, &kgo.Record{Partition: int32(i % keyedPartitions)}, nil)
+		}
+		k.ok(k.producer.Flush(ctx))
+		_, err := k.queue().Create(ctx, from, client.QueueOptions{Ordered: new(true)})
+		k.ok(err)
+		if from == client.End() {
+			_, err = k.queue().Seek(ctx, client.QueueSeek{To: client.Beginning()})
+			k.ok(err)
+		}
+		k.is(k.sendKeys(galgo.KeyHashKafka), differing(galgo.KeyHashKafka, galgo.KeyHashLibrdkafka))
+	}
+}
+
+func TestASeekTakesOneHashForAllPartitions(t *testing.T) {
+	t.Parallel()
+	k, key := newKeyedTopic(t), 0
+	for galgo.KeyHashKafka.Partition(nthKey(key), keyedPartitions) == galgo.KeyHashLibrdkafka.Partition(nthKey(key), keyedPartitions) {
+		key++
+	}
+	k.ok(errors.Join(k.sendKey(galgo.KeyHashKafka, nthKey(key)), k.sendKey(galgo.KeyHashLibrdkafka, nthKey(key))))
+	_, err := k.queue().Create(t.Context(), client.End(), client.QueueOptions{Ordered: new(true)})
+	k.ok(err)
+	_, err = k.queue().Seek(t.Context(), client.QueueSeek{To: client.Beginning()})
+	k.refuses(err, galgo.CodeInvalidOffset)
+}
+
+func TestAnOrderedQueueTakesOnDeadLetters(t *testing.T) {
+	t.Parallel()
+	k := newKeyedTopic(t)
+	for i := range keyedKeys {
+		dead := &kgo.Record{Key: nthKey(i), Value: nthKey(i), Headers: []kgo.RecordHeader{{Key: record.HeaderDeadLetterTopic, Value: []byte("orders")}}}
+		k.ok(k.producer.ProduceSync(t.Context(), dead).FirstErr())
+	}
+	k.ordered().finish(keyedKeys)
+}
+
+func TestABacklogThatMayHideItsKeysRunsOneJobAtATime(t *testing.T) {
+	t.Parallel()
+	k, ctx := newKeyedTopic(t), t.Context()
+	unkeyed := func(partition uint32) {
+		_, err := k.own.SendMessages(ctx, kafkaStream, topicT, galgo.ToPartition(partition), []galgo.Message{{Payload: []byte("1")}, {Payload: []byte("2")}})
+		k.ok(err)
+	}
+	unkeyed(0)
+	k.ok(k.producer.ProduceSync(ctx, &kgo.Record{Value: []byte("1"), Partition: 1}, &kgo.Record{Value: []byte("2"), Partition: 1}).FirstErr())
+	k.ordered()
+	unkeyed(2)
+	var running [keyedPartitions]int
+	k.until("the jobs that may run do", func() bool {
+		got, err := k.queue().Receive(ctx, client.ReceiveOptions{Max: 10})
+		k.ok(err)
+		for _, job := range got {
+			running[job.Partition]++
+		}
+		return running[0] > 0 && running[1] == 2 && running[2] == 2
+	})
+	k.is(running[0], "1")
+}
+
+func TestAReaderCannotRestrictTheProducersOfATopic(t *testing.T) {
+	t.Parallel()
+	k, ctx := newKeyedTopic(t), t.Context()
+	k.as("reader", 0, true)
+	reader, err := client.Dial(ctx, k.Node.Node.Node.Addr().String(), client.WithPassword("reader", "password"))
+	k.ok(err)
+	defer reader.Close()
+	create := func() error {
+		_, err := reader.Queue("t", "mine").Create(ctx, client.End(), client.QueueOptions{Ordered: new(true)})
+		return err
+	}
+	k.refuses(create(), galgo.CodeUnauthorized)
+	k.is(k.sendKeys(galgo.KeyHashKafka)+k.sendKeys(galgo.KeyHashLibrdkafka), "0")
+	_, err = k.queue().Create(ctx, client.End(), client.QueueOptions{Ordered: new(true)})
+	k.ok(err)
+	k.ok(create())
 }
 
 func TestDeletedQueueEndsTheCheckOfKeys(t *testing.T) {
