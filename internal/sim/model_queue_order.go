@@ -2,6 +2,7 @@ package sim
 
 import (
 	"maps"
+	"slices"
 
 	"galgo/internal/partition/queue"
 )
@@ -15,12 +16,19 @@ func (m *queuedMessage) isInProgress() bool {
 	return m.state == queue.Ready || m.state == queue.Leased || m.state == queue.Retrying
 }
 
-// keyOf returns the key that a queue must note for a message of a batch.
-func (q *queueModel) keyOf(s *sendRecord, i int) uint64 {
-	if q.order == queue.Unordered {
+// keyOf returns the key that a queue must note for a message of a batch. One without a key that is older than the queue may have a
+// hidden one. Whether the scan takes it so depends on the level that its node knows.
+func (c *queueChange) keyOf(at *storedSend, i int, offset uint64) uint64 {
+	if c.q.order == queue.Unordered {
 		return 0
 	}
-	return queue.HashKey(s.key(i))
+	key, hidden := at.send.key(i), queue.HashKey([]byte{})
+	defined, exists := c.definition(c.g, c.q.id)
+	isTakenAsHidden := func(r queue.Run) bool { return r.From <= offset && offset < r.To && r.Key == hidden }
+	if key == nil && (!exists || at.time < defined.CreatedAt) && slices.ContainsFunc(c.op.Scan.Runs, isTakenAsHidden) {
+		return hidden
+	}
+	return queue.HashKey(key)
 }
 
 // busyKeys returns those of which no further message may start.

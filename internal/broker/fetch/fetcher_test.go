@@ -122,7 +122,7 @@ func TestACheckedPartitionIsNotReadAgain(t *testing.T) {
 func TestACheckStopsAtItsFixedEnd(t *testing.T) {
 	for end, isSuspect := range map[uint64]bool{5: false, 6: true} {
 		c := keyChecker{fetcher: new(New(Config{}).NewFetcher(nil)), topic: new(metadata.Topic), search: KeySearch{Ends: []uint64{end}}}
-		if _, ended := c.read(t.Context(), new(metadata.Partition), 5, nil); ended == isSuspect {
+		if _, ended := c.read(t.Context(), new(metadata.Partition), 5, c.search.endOf(0), nil); ended == isSuspect {
 			t.Errorf("at offset 5 of %d, the check has ended: %t", end, ended)
 		}
 	}
