@@ -165,3 +165,16 @@ func TestSchemaIDsAllocateNothingPerRecord(t *testing.T) {
 		t.Errorf("100 records take %v allocations, and get %+v", got, b.Verdict)
 	}
 }
+
+// Each batch of an idempotent producer has a Session of its own.
+func TestCheckOfABatchLeavesItsSessionOnTheStack(t *testing.T) {
+	r := newSchemaRig(t, "off")
+	b := broker.Batch{To: r.to, Records: recordsOf(t, "text")}
+	allocations := testing.AllocsPerRun(100, func() {
+		b.Verdict = broker.Verdict{}
+		r.conn.CheckSchemas(t.Context(), &broker.Session{Actor: r.session.Actor}, &b)
+	})
+	if allocations > 0 {
+		t.Errorf("a batch takes %v allocations, want none", allocations)
+	}
+}
