@@ -3,8 +3,6 @@ package disk
 import (
 	"errors"
 	"io"
-	"sync"
-	"unsafe"
 )
 
 // A call that bypasses the page cache must have its position, its length and its memory aligned to uncachedBlock. No
@@ -13,13 +11,6 @@ const uncachedBlock = 4 << 10
 
 // blockWriteMax is the most bytes that one call gives the device.
 const blockWriteMax = 2 << 20
-
-// blockBuffers has aligned memory of blockWriteMax bytes.
-var blockBuffers = sync.Pool{New: func() any {
-	b := make([]byte, blockWriteMax+uncachedBlock)
-	skip := -uintptr(unsafe.Pointer(&b[0])) % uncachedBlock // Go's heap never moves.
-	return (*[blockWriteMax]byte)(b[skip:])
-}}
 
 // errPartialBlock means that a write ends in a block that the file does not have whole. To write that block would make the
 // file longer.
@@ -42,8 +33,8 @@ func (w *blockWriter) forget() { w.knowsLast = false }
 
 // write writes the buffers back to back, and changes the elements of bufs. After an error any part may have been written.
 func (w *blockWriter) write(bufs [][]byte, off int64) error {
-	memory := blockBuffers.Get().(*[blockWriteMax]byte)
-	defer blockBuffers.Put(memory)
+	memory := blockBuffers.take()
+	defer blockBuffers.put(memory)
 	for left := Size(bufs); left > 0; {
 		before := int(off % uncachedBlock)
 		n := min(left, blockWriteMax-before)
