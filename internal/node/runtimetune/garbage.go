@@ -23,7 +23,7 @@ const (
 // garbage in proportion to them would multiply the memory of a busy server, and save nothing.
 func gcPercentFor(live, scannable uint64) int {
 	percent := max(100*garbageBytes, GCPercent*scannable) / max(live, 1)
-	const step = 10 // Each change stops all goroutines for a moment.
+	const step = 2 // Each change stops all goroutines for a moment. A coarse step would round much of the allowance away.
 	return int(min(max(percent, gcPercentMin), GCPercent)) / step * step
 }
 
