@@ -126,6 +126,17 @@ func (m *Machine) State() *Checkpoint {
 	}
 }
 
+// Outline returns a checkpoint with the same manifest, but without producers and queues, which can be far larger. It shares
+// the memory of c.
+func (c *Checkpoint) Outline() *Checkpoint {
+	o := *c
+	o.producers, o.queues = nil, nil
+	if o.retired != nil {
+		o.retired = new(retiredState)
+	}
+	return &o
+}
+
 // Size returns the encoded length in bytes.
 func (c *Checkpoint) Size() int {
 	n := checkpointHeader + checkpointTrailer

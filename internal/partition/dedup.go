@@ -7,12 +7,6 @@ import (
 	"galgo"
 )
 
-// sent is the request number and the offset of an idempotent batch that the partition has stored.
-type sent struct {
-	number uint64
-	base   uint64 // offset of its first message
-}
-
 // producerEntry holds the recent idempotent batches of one client, in the order in which they were stored.
 type producerEntry struct {
 	client galgo.ClientID
@@ -20,14 +14,13 @@ type producerEntry struct {
 	// floor is the highest number that has been dropped from the ring; it is valid if anyForgotten
 	// is set. For a number at or below floor that is not in the ring, it is unknown whether the
 	// batch was stored.
-	floor        uint64
-	anyForgotten bool
-	ring         []sent // once it is full, ring[start] is the oldest
-	start        int
-	highest      uint64 // No number in the ring is higher, so most batches need no search of it.
-	retiredAt    uint64 // µs; see retiredProducers
+	floor     uint64
+	ring      sentRing
+	highest   uint64 // No number in the ring is higher, so most batches need no search of it.
+	retiredAt uint64 // µs; see retiredProducers
 
 	entryLinks
+	anyForgotten bool // Here it takes no word of its own.
 }
 
 // producers is the deduplication table: it recognises retries of recent idempotent batches. Its
@@ -92,8 +85,10 @@ func (t *producers) check(p *producerEntry, client galgo.ClientID, number uint64
 	}
 	_, part := splitNumber(client, number)
 	for i := range p.candidates(part) {
-		if _, stored := splitNumber(client, p.ring[i].number); stored == part {
-			return Duplicate, p.ring[i].base
+		s := p.ring.at(i)
+		_, stored := splitNumber(client, s.number)
+		if stored == part {
+			return Duplicate, s.base
 		}
 	}
 	if p.anyForgotten && number <= p.floor && ProducerOf(client).ascends() {
@@ -102,44 +97,32 @@ func (t *producers) check(p *producerEntry, client galgo.ClientID, number uint64
 	return Fresh, 0
 }
 
-// candidates returns the batches that may have a number, as a whole or as its part; see splitNumber.
-func (p *producerEntry) candidates(number uint64) []sent {
+// candidates returns how many batches of the ring may have a number, as a whole or as its part; see splitNumber. It is all or none.
+func (p *producerEntry) candidates(number uint64) int {
 	if number > p.highest {
-		return nil
+		return 0
 	}
-	return p.ring
+	return p.ring.len()
 }
 
 // record adds a batch that op has stored. If its number is already in the table, the entry keeps
 // its first offset.
 func (t *producers) record(op uint64, client galgo.ClientID, number, base uint64) {
 	p := t.touch(op, client)
-	for _, s := range p.candidates(number) {
-		if s.number == number {
+	for i := range p.candidates(number) {
+		if p.ring.at(i).number == number {
 			return
 		}
 	}
 	p.highest = max(p.highest, number)
-	if len(p.ring) < t.ring {
-		t.grow(p, sent{number, base})
+	if p.ring.len() < t.ring {
+		p.ring.grow(sent{number, base})
+		t.indexKey(p)
 		return
 	}
-	p.floor, p.anyForgotten = max(p.floor, p.ring[p.start].number), true
-	p.ring[p.start] = sent{number, base}
-	p.start = (p.start + 1) % t.ring
+	dropped := p.ring.rotate(sent{number, base})
+	p.floor, p.anyForgotten = max(p.floor, dropped.number), true
 }
-
-// grow adds a batch to a ring that is not full.
-func (t *producers) grow(p *producerEntry, s sent) {
-	if len(p.ring) == 0 {
-		p.ring = make([]sent, 0, firstRing)
-	}
-	p.ring = append(p.ring, s)
-	t.indexKey(p)
-}
-
-// firstRing is the capacity of a new ring.
-const firstRing = 4
 
 // touch moves the entry of a client to the newest end of the list and returns it. It creates the
 // entry if necessary, which may evict another.
@@ -201,9 +184,14 @@ func (t *producers) clear() {
 
 // export copies the table, lowest lastOp first, each ring oldest first.
 func (t *producers) export() []producerState {
-	out := make([]producerState, 0, t.entries.len())
+	size := 0
+	for i := range t.entries.all {
+		size += t.entries.all[i].ring.len()
+	}
+	out, rings := make([]producerState, 0, t.entries.len()), make([]sent, 0, size)
 	for p := range t.entries.fromOldest {
-		ring := slices.Concat(p.ring[p.start:], p.ring[:p.start])
+		rings = p.ring.appendTo(rings)
+		ring := slices.Clip(rings[len(rings)-p.ring.len():])
 		out = append(out, producerState{p.client, p.lastOp, p.floor, p.anyForgotten, ring, p.retiredAt})
 	}
 	return out
@@ -214,9 +202,9 @@ func (t *producers) load(states []producerState) {
 	for _, s := range states {
 		p := &producerEntry{
 			client: s.client, lastOp: s.lastOp, floor: s.floor, anyForgotten: s.anyForgotten,
-			ring: slices.Clone(s.ring), retiredAt: s.retiredAt,
+			ring: sentRing{own: slices.Clone(s.ring)}, retiredAt: s.retiredAt,
 		}
-		for _, b := range p.ring {
+		for _, b := range s.ring {
 			p.highest = max(p.highest, b.number)
 		}
 		t.add(p)

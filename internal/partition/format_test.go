@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -265,4 +266,11 @@ func withLength(b []byte, length uint64) []byte {
 	binary.LittleEndian.PutUint64(b[8:], length)
 	end := len(b) - checkpointTrailer
 	return binary.LittleEndian.AppendUint64(b[:end], xxh3.Hash(b[:end]))
+}
+
+func wantOutlineWithManifest(t interface{ Fatalf(string, ...any) }, c *Checkpoint) {
+	got, err := DecodeCheckpoint(c.Outline().Append(nil))
+	if err != nil || len(got.producers)+len(got.queues) > 0 || fmt.Sprint(got.Manifest) != fmt.Sprint(c.Manifest) {
+		t.Fatalf("the outline is %+v, %v; want the manifest %+v, and neither producers nor queues", got, err, c.Manifest)
+	}
 }

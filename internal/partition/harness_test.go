@@ -166,6 +166,8 @@ func (r *rig) save() error {
 		return err
 	}
 	r.checkpoint = j.Checkpoint().Append(nil)
+	r.m.ShareCheckpoint(j.Checkpoint(), r.checkpoint)
+	wantOutlineWithManifest(r.t, j.Checkpoint())
 	r.freed = j.Checkpoint().Op
 	r.m.CheckpointDurable(r.freed)
 	return r.remove()

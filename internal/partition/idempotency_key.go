@@ -52,10 +52,10 @@ func (t *producers) indexKey(p *producerEntry) {
 }
 
 func (p *producerEntry) key() uint64 {
-	if len(p.ring) == 0 {
+	if p.ring.len() == 0 {
 		return 0
 	}
-	key, _ := splitNumber(p.client, p.ring[0].number)
+	key, _ := splitNumber(p.client, p.ring.at(0).number)
 	return key
 }
 

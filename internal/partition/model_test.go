@@ -273,6 +273,7 @@ func (h *history) startJob(t *rapid.T) {
 		h.m.SyncDone(j, err)
 		h.must(err)
 		h.checkpoint, h.freed = j.Checkpoint().Append(nil), j.Checkpoint().Op
+		h.m.ShareCheckpoint(j.Checkpoint(), h.checkpoint)
 		h.m.CheckpointDurable(h.freed)
 		h.must(h.remove())
 	}

@@ -12,7 +12,7 @@ type ProducerState struct {
 // Producers lists the sequenced producers that have not been retired, the most recent first.
 func Producers(m *Machine) (all []ProducerState) {
 	for p := range m.producers.entries.fromNewest {
-		if ProducerOf(p.client).Kind != SequencedProducer || len(p.ring) == 0 {
+		if ProducerOf(p.client).Kind != SequencedProducer || p.ring.len() == 0 {
 			continue
 		}
 		id, s := binary.LittleEndian.Uint64(p.client[8:])&^transactionalBit, Sequence(p.last().number)

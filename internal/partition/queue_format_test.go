@@ -32,6 +32,7 @@ func TestGoldenCheckpointWithQueues(t *testing.T) {
 	if got := want.Append(nil); !bytes.Equal(got, golden) {
 		t.Errorf("the format has changed: %x", got)
 	}
+	wantOutlineWithManifest(t, want)
 	if c, err := DecodeCheckpoint(want.Append(nil)); err != nil || !bytes.Equal(c.queues, want.queues) {
 		t.Errorf("it decodes to %+v, %v", c, err)
 	}

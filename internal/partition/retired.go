@@ -90,12 +90,12 @@ func (r *retiredProducers) put(live *producerEntry) {
 		return
 	}
 	p := *live
-	ring := slices.Concat(p.ring[p.start:], p.ring[:p.start])
+	ring := p.ring.appendTo(make([]sent, 0, p.ring.len()))
 	lost := max(0, len(ring)-retiredRing)
 	for _, s := range ring[:lost] {
 		p.floor, p.anyForgotten = max(p.floor, s.number), true
 	}
-	p.ring, p.start, p.retiredAt = slices.Clone(ring[lost:]), 0, r.now
+	p.ring, p.retiredAt = sentRing{own: slices.Clone(ring[lost:])}, r.now
 	t := r.tableOf(p.client)
 	if t.entries.len() >= t.limit {
 		t.removeOldest()

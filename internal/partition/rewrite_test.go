@@ -245,6 +245,7 @@ func TestCompactedCheckpointGolden(t *testing.T) {
 	if got := b[before : len(b)-checkpointTrailer]; b[4] != 4 || !slices.Equal(got, want) {
 		t.Errorf("version %d adds\n%x, want\n%x", b[4], got, want)
 	}
+	wantOutlineWithManifest(t, c)
 	if got, err := DecodeCheckpoint(b); err != nil || got.Difference(c) != "" {
 		t.Errorf("it reads as %+v, %v", got, err)
 	}

@@ -88,4 +88,4 @@ func (m *Machine) CheckSequenced(client galgo.ClientID, s Sequence, follows bool
 }
 
 // last returns the newest batch of a producer.
-func (p *producerEntry) last() sent { return p.ring[(p.start+len(p.ring)-1)%len(p.ring)] }
+func (p *producerEntry) last() sent { return p.ring.newest() }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk"
@@ -140,6 +141,30 @@ type groupCheckpoint struct {
 	head       vsr.Header      // last op that it covers; op 0 means no checkpoint
 	blob       []byte          // partition.Checkpoint, encoded
 	membership *vsr.Membership // nil in epoch 0
+	outline    []byte          // see savedCheckpoint; not stored, and nil where the blob serves as well
+}
+
+func encodeCheckpoint(head vsr.Header, state *partition.Checkpoint, membership *vsr.Membership) groupCheckpoint {
+	c := groupCheckpoint{head: head, blob: state.Append(nil), membership: membership}
+	outline := state.Outline()
+	if outline.Size() < len(c.blob)/2 {
+		c.outline = outline.Append(nil)
+	}
+	return c
+}
+
+// savedCheckpoint is what a group still needs of its row in the current table. With the whole row, a shard would hold two
+// tables in memory for as long as it makes the next one.
+type savedCheckpoint struct {
+	head    vsr.Header
+	outline []byte // a partition.Checkpoint, encoded, of which only the manifest counts
+}
+
+func (c *groupCheckpoint) asSaved() savedCheckpoint {
+	if c.outline == nil {
+		return savedCheckpoint{c.head, c.blob}
+	}
+	return savedCheckpoint{c.head, c.outline}
 }
 
 // turn starts a checkpoint if one is due, and advances the running one.
@@ -254,7 +279,8 @@ func (k *checkpointer) syncGroup(g *dataGroup) bool {
 		}
 		k.segments.countUnsynced(g, 0)
 		if k.mayInclude(g) { // a state comparison may have found a difference meanwhile
-			g.synced = groupCheckpoint{head, j.Checkpoint().Append(nil), membership}
+			g.synced = encodeCheckpoint(head, j.Checkpoint(), membership)
+			g.machine.ShareCheckpoint(j.Checkpoint(), g.synced.blob)
 			g.pinned = 0
 		}
 	})
@@ -319,7 +345,7 @@ func (k *checkpointer) releaseCovered(number uint64, rows []tableRow) {
 		k.release(g, row.head)
 		g.transfer.ExpireOffers(offerTicks)
 		if g.saved.head.Op < row.head.Op {
-			g.saved = row.groupCheckpoint
+			g.saved = row.asSaved()
 			g.replica.Core().CheckpointDone(row.head.Op, row.head.Identity)
 			k.onSaved(g)
 			k.groups.activate(g)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
@@ -346,5 +347,24 @@ func TestLogIsBoundedWhileCheckpointsFail(t *testing.T) {
 	drive(d, exec)
 	if *response != galgo.CodeOK {
 		t.Errorf("answer %v once checkpoints work again", *response)
+	}
+}
+
+func TestSavedCheckpointKeepsNoProducers(t *testing.T) {
+	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
+	d.Create(spec(1))
+	const producers = 20
+	for i := range byte(producers) {
+		d.Send(partition.SendRequest{Group: 1, Batch: record(10), Client: galgo.ClientID{1, i}, Request: 1, Idempotent: true}, func(partition.SendReply) {})
+		drive(d, exec)
+	}
+	err := checkpointed(t, d, exec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	g := d.groups.byID[1]
+	outline, err := partition.SkimCheckpoint(g.saved.outline)
+	if err != nil || outline.Next != producers || len(outline.Segments) != 1 || len(g.saved.outline) > len(g.synced.blob)/2 {
+		t.Errorf("%d bytes stay of a checkpoint with %d, and have %+v, %v; want little more than its manifest", len(g.saved.outline), len(g.synced.blob), outline, err)
 	}
 }

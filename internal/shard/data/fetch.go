@@ -186,7 +186,7 @@ func (f *fetch) readTable() {
 // plan finds out which bytes are missing.
 func (f *fetch) plan() {
 	fr, g, want := f.fr, f.g, &f.ckpt.Manifest
-	cfg, saved := fr.cfg.machineConfig(g.spec).Config, g.saved.blob
+	cfg, saved := fr.cfg.machineConfig(g.spec).Config, g.saved.outline
 	g.catchUp.distrusts = g.catchUp.distrusts || !g.replica.Verdict().Sound() // a wrong state may have misplaced batches
 	extend, old := !g.catchUp.distrusts, g.transfer.Staging()
 	g.install.leftovers, g.repair.droppedBelow, g.repair.wanted = true, want.DroppedBelow(), want

@@ -53,7 +53,7 @@ type dataGroup struct {
 	head       vsr.Header      // last applied op
 	membership *vsr.Membership // at head; nil in epoch 0
 	synced     groupCheckpoint // newest checkpoint, which goes into the next checkpoint table
-	saved      groupCheckpoint // checkpoint in the current checkpoint table
+	saved      savedCheckpoint // checkpoint in the current checkpoint table
 	due        vsr.Op          // head when the last checkpoint began; saved stays below it if that left the group out
 
 	ledTerm  vsr.Term // last view in which takeOver ran

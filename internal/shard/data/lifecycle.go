@@ -40,7 +40,7 @@ func (d *Shard) Create(s shard.GroupSpec) {
 
 // addGroup adds a group to the shard. The caller must then call startCore.
 func (d *Shard) addGroup(s shard.GroupSpec, machine *partition.Machine, c groupCheckpoint) *dataGroup {
-	g := &dataGroup{spec: s, machine: machine, head: c.head, membership: c.membership, synced: c, saved: c, anchored: s.Sync, ledTerm: noTerm, deletions: deletions{sweeping: true}}
+	g := &dataGroup{spec: s, machine: machine, head: c.head, membership: c.membership, synced: c, saved: c.asSaved(), anchored: s.Sync, ledTerm: noTerm, deletions: deletions{sweeping: true}}
 	g.directWriter = directWriter{dw: d.direct, g: g}
 	g.sync = s.Sync || d.cfg.InCluster()
 	g.replica = replica.NewGroup[partition.Result](d.host, replica.GroupConfig{

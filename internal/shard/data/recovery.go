@@ -187,7 +187,7 @@ func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, promis
 	g.install.leftovers = staged || machine.Store().FoundStaged()
 	g.directWriter.resume(row.head.Op)
 	if installed {
-		g.saved, g.install.unsaved = groupCheckpoint{}, row.head.Op // the checkpoint is not in a checkpoint table yet
+		g.saved, g.install.unsaved = savedCheckpoint{}, row.head.Op // the checkpoint is not in a checkpoint table yet
 		d.ckpt.request()
 	}
 	r, err := replica.ReplayLog(replica.ReplayConfig{

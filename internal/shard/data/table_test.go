@@ -97,7 +97,7 @@ func TestTableThatWasNotPaired(t *testing.T) {
 	if err := checkpointed(t, d, exec); err != nil {
 		t.Fatal(err)
 	}
-	first := d.groups.byID[1].saved
+	first := d.groups.byID[1].synced
 	stored(t, d, exec, 1, 70<<10)
 	if err := checkpointed(t, d, exec); err != nil {
 		t.Fatal(err)
