@@ -116,6 +116,15 @@ func (m *Machine) BeginCheckpoint() *CheckpointJob {
 // SyncDone reports the result of the job's Run.
 func (m *Machine) SyncDone(j *CheckpointJob, err error) { m.log.store.SyncDone(j.SyncJob, err) }
 
+// Remove is Store.Remove. With the job it also lets go of the producers, so the state must not be used afterwards.
+func (m *Machine) Remove() *segment.RemoveJob {
+	j := m.log.store.Remove()
+	if j != nil {
+		m.producers.clear()
+	}
+	return j
+}
+
 // CheckpointDurable records that the checkpoint at op is durable, and that no older checkpoint will be opened again.
 func (m *Machine) CheckpointDurable(op uint64) {
 	if op > m.op {

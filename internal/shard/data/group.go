@@ -97,10 +97,11 @@ func (g *dataGroup) removeFiles(e *env) {
 	if g.install.jobs > 0 || g.filesRemoved { // The directory may be that of a successor by now.
 		return
 	}
-	j := g.machine.Store().Remove()
+	j := g.machine.Remove()
 	if j == nil {
 		return
 	}
+	g.synced, g.saved = groupCheckpoint{head: g.synced.head}, savedCheckpoint{head: g.saved.head}
 	e.exec.Go(g.segmentQueue(), j.Run, func(err error) {
 		g.machine.Store().RemoveDone(j, err)
 		g.filesRemoved = true

@@ -27,7 +27,7 @@ type offers struct {
 func (of *offers) newestCheckpoint(g *dataGroup, above vsr.Op, done func(vsr.Header, replica.Parts)) {
 	respond := func(error) {
 		var p replica.Parts
-		if g.intact() && g.synced.head.Op > above {
+		if !g.gone && g.intact() && g.synced.head.Op > above {
 			p = partsOf(of.cfg.machineConfig(g.spec), g)
 		}
 		done(g.synced.head, p)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/partition"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/layout"
 	"galgo/internal/vsr"
@@ -88,5 +89,26 @@ func TestTailsFollowTheBusyPartitions(t *testing.T) {
 	drive(d, exec)
 	if busy := d.memory.limit(); idle != tailsBytesMin || busy != 2*tailsBytesMin {
 		t.Errorf("the limit is %d bytes for idle partitions, and %d for busy ones", idle, busy)
+	}
+}
+
+// No limit counts a removed group, and the files of a large topic take seconds to remove.
+func TestRemovedGroupFreesItsMemoryBeforeItsFiles(t *testing.T) {
+	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
+	d.Create(spec(1))
+	client := galgo.ClientID{1}
+	d.Send(partition.SendRequest{Group: 1, Batch: record(10), Client: client, Request: 1, Idempotent: true}, func(partition.SendReply) {})
+	drive(d, exec)
+	err := checkpointed(t, d, exec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	stored(t, d, exec, 1, 1000)
+	g := d.groups.byID[1]
+	d.Remove(1, false)
+	resident, _, _ := g.machine.Store().Usage().Load()
+	verdict, _ := g.machine.CheckIdempotent(client, 1)
+	if g.filesRemoved || resident > 0 || len(g.synced.blob)+len(g.saved.outline) > 0 || verdict != partition.Fresh {
+		t.Errorf("files removed: %t; the group keeps %d bytes of batches and %d of its checkpoint, and has verdict %d for its producer", g.filesRemoved, resident, len(g.synced.blob), verdict)
 	}
 }

@@ -78,6 +78,9 @@ func (st *Store) Remove() *RemoveJob {
 		return nil
 	}
 	st.end()
+	st.tail.clear() // The job may wait long behind those of other groups, and no limit counts these bytes any more.
+	st.rewriter.tail.clear()
+	st.publish()
 	st.removing = &RemoveJob{cfg: &st.cfg, segments: st.withFiles(), whole: true}
 	return st.removing
 }
