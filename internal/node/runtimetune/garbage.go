@@ -20,9 +20,10 @@ const (
 
 // gcPercentFor returns the GOGC for a live heap, of which scannable bytes may have pointers. The runtime allows garbage in
 // proportion to the whole heap, but a collection takes time only for the scannable part. Batches have no pointers, so
-// garbage in proportion to them would multiply the memory of a busy server, and save nothing.
+// garbage in proportion to them would multiply the memory of a busy server, and save nothing. The scan comes on top of the
+// fixed part, so it adds its own size to garbageBytes until it is the larger cost.
 func gcPercentFor(live, scannable uint64) int {
-	percent := max(100*garbageBytes, GCPercent*scannable) / max(live, 1)
+	percent := max(100*(garbageBytes+scannable), GCPercent*scannable) / max(live, 1)
 	const step = 2 // Each change stops all goroutines for a moment. A coarse step would round much of the allowance away.
 	return int(min(max(percent, gcPercentMin), GCPercent)) / step * step
 }

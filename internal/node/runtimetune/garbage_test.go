@@ -12,7 +12,7 @@ func TestGCPercentFollowsTheScannableHeap(t *testing.T) {
 	for _, c := range []struct {
 		liveMiB, scannableMiB uint64
 		want                  int
-	}{{0, 0, 300}, {20, 5, 300}, {100, 10, 64}, {140, 15, 44}, {100, 30, 90}, {2000, 10, 30}, {2000, 1000, 150}, {2000, 2000, 300}} {
+	}{{0, 0, 300}, {20, 5, 300}, {100, 10, 74}, {140, 15, 56}, {100, 40, 120}, {2000, 10, 30}, {2000, 1000, 150}, {2000, 2000, 300}} {
 		if got := gcPercentFor(c.liveMiB<<20, c.scannableMiB<<20); got != c.want {
 			t.Errorf("%d MiB, of which %d are scannable: %d %%, want %d", c.liveMiB, c.scannableMiB, got, c.want)
 		}
