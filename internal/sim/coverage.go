@@ -142,7 +142,7 @@ type Coverage struct {
 	QueueFragmented, QueueFull                            int // large takes of which every second message failed; accepted at the memory limit
 	QueueRestored, QueueExported, QueueCopiedAgain        int // the last: stored copies that another process has sent again
 	QueueKeyAdvanced, QueueKeyJoined                      int // after an earlier message of the key; after a delay or a revival
-	QueueCancelled, QueueAged                             int
+	QueueCancelled, QueueAged, QueueHiddenKeys            int
 	QueuesDrained, QueueIdleChecks, QueueThousandsWait    int
 }
 

@@ -2,9 +2,10 @@ package sim
 
 import (
 	"maps"
-	"slices"
 
+	"galgo/internal/metadata"
 	"galgo/internal/partition/queue"
+	"galgo/internal/vsr"
 )
 
 // The model of order by key has no index: it searches all messages each time. The replica chooses how far a take goes through the
@@ -16,17 +17,33 @@ func (m *queuedMessage) isInProgress() bool {
 	return m.state == queue.Ready || m.state == queue.Leased || m.state == queue.Retrying
 }
 
-// keyOf returns the key that a queue must note for a message of a batch. One without a key that is older than the queue may have a
-// hidden one. Whether the scan takes it so depends on the level that its node knows.
-func (c *queueChange) keyOf(at *storedSend, i int, offset uint64) uint64 {
-	if c.q.order == queue.Unordered {
-		return 0
+type queueInGroup struct {
+	group vsr.GroupID
+	queue uint32
+}
+
+// noteCreations follows each op of the metadata.
+func (c *queueCheck) noteCreations(view *metadata.View) {
+	if c == nil || !view.Queues().AnyOrdered() {
+		return
 	}
-	key, hidden := at.send.key(i), queue.HashKey([]byte{})
-	defined, exists := c.definition(c.g, c.q.id)
-	isTakenAsHidden := func(r queue.Run) bool { return r.From <= offset && offset < r.To && r.Key == hidden }
-	if key == nil && (!exists || at.time < defined.CreatedAt) && slices.ContainsFunc(c.op.Scan.Runs, isTakenAsHidden) {
-		return hidden
+	for p := range view.AllPartitions() {
+		for q := range view.Queues().OfTopic(p.Stream, p.Topic) {
+			c.created[queueInGroup{vsr.GroupID(p.Group), q.ID}] = q.CreatedAt
+		}
+	}
+}
+
+// keyOf returns the key that a queue must note for a message of a batch. One without a key that is older than the queue counts as
+// having a hidden one, unless it is a record of Kafka's.
+func (c *queueChange) keyOf(at *storedSend, i int) uint64 {
+	key, isRecord := at.send.key(i), at.send.compress && at.send.sequence != nil
+	switch {
+	case c.q.order == queue.Unordered:
+		return 0
+	case key == nil && !isRecord && at.time < c.created[queueInGroup{c.g.id, c.q.id}]:
+		c.w.cover.QueueHiddenKeys++
+		return queue.HashKey([]byte{})
 	}
 	return queue.HashKey(key)
 }

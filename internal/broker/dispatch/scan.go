@@ -131,7 +131,7 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 		return
 	}
 	found := scanner{Scan: queue.Scan{From: r.status.Next, To: r.status.Next}, ordered: r.settings.Ordered}
-	if found.ordered && r.checksKeys() {
+	if found.ordered {
 		found.checkedSince = r.source.Queue.CreatedAt
 	}
 	r.fetcher.LacksCold = false
@@ -148,12 +148,6 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 	r.scanFailure = code
 	r.scanIsCold = code != galgo.CodeOK && r.fetcher.LacksCold
 	s.mu.Unlock()
-}
-
-func (r *runner) checksKeys() bool {
-	view := r.fetcher.View()
-	t, exists := view.TopicOf(r.source.Partition)
-	return exists && view.ChecksKeys(t)
 }
 
 // hiddenKey stands for any key that a producer has hashed and not sent.
@@ -271,8 +265,8 @@ type scanner struct {
 	header  HeaderFinder
 	parsed  record.Record
 
-	// checkedSince is when the server began to check the keys of sends, in µs. Nothing tells whether an older message without a key
-	// has come from one of Iggy's SDKs, which hide theirs.
+	// checkedSince is when an ordered queue was created, in µs. Nothing tells whether an older message without a key has come
+	// from one of Iggy's SDKs, which hide theirs.
 	checkedSince uint64
 
 	// Neighbours often have the same time of delivery.
