@@ -57,7 +57,7 @@ type ConsumerSpec struct {
 // with the first new message, after a [LostError] if unread ones may be gone. If the partition has lost only some of
 // the messages that were read, as after a restore, or a poll finds it deleted, calls return [ErrPartitionChanged].
 //
-// If a partition is purged and refilled during a commit or in the 100 ms before it, the old offset
+// At Apache Iggy, if a partition is purged and refilled during a commit or in the 100 ms before it, the old offset
 // may be stored. The next poll deletes it. If the process exits before that poll, the next consumer
 // skips the new messages up to that offset.
 type Consumer struct {

@@ -18,7 +18,7 @@ var ErrPartitionChanged = errors.New("client: the partition has changed since it
 // cursor polls and commits for one consumer in one partition, and detects when the partition's
 // offsets restart because it was purged or recreated.
 //
-// The protocol has no conditional commit. So a commit that races with a purge may store an old
+// Apache Iggy has no conditional commit. So there a commit that races with a purge may store an old
 // offset in the new partition, past messages that nobody has read. The next poll detects that and
 // deletes the offset.
 type cursor struct {
@@ -34,11 +34,6 @@ type cursor struct {
 
 // poll fills a batch. It leaves it empty unless the messages continue those that were read before.
 func (p *cursor) poll(ctx context.Context, from galgo.PollingStrategy, b *Batch) (bookmark.Verdict, error) {
-	due := p.watch.due
-	if due != nil {
-		p.watch.due, b.count, b.records = nil, 0, nil
-		return bookmark.Unsure, due
-	}
 	if from.Kind == galgo.PollNext {
 		from = cmp.Or(p.watch.again, from)
 	}
@@ -76,7 +71,7 @@ func (p *cursor) pollChecked(ctx context.Context, from galgo.PollingStrategy, b 
 // classify reports whether a batch that was polled at from continues the messages that were read
 // before.
 func (p *cursor) classify(ctx context.Context, from galgo.PollingStrategy, b *Batch) (bookmark.Verdict, error) {
-	err := p.checkLoss(ctx, from, b)
+	err := p.checkJump(ctx, from, b)
 	if err != nil {
 		return bookmark.Unsure, err
 	}
@@ -98,7 +93,10 @@ func (p *cursor) fetch(ctx context.Context, from galgo.PollingStrategy, b *Batch
 	}
 	r := p.request
 	r.Strategy = from
-	err = p.client.PollInto(ctx, r, b)
+	err = p.client.pollIn(ctx, p.watch.incarnation, r, b)
+	if refused(err, galgo.CodeHistoryUnavailable) {
+		return p.fetchAfterPurge(ctx, from, b)
+	}
 	if from.Kind == galgo.PollNext && refused(err, galgo.CodeInvalidOffset) {
 		return false, p.explainRefusal(ctx)
 	}
@@ -126,7 +124,13 @@ func (p *cursor) peek(ctx context.Context) bookmark.Peek {
 // recently, the commit does not wait for a check: the next poll makes it, or it runs concurrently.
 func (p *cursor) store(ctx context.Context, offset uint64, pollFollows bool) (bookmark.Verdict, error) {
 	r, fresh := p.request, p.bookmark.Fresh()
-	write := func() error { return p.client.StoreOffset(ctx, r.Consumer, r.Stream, r.Topic, r.Partition, offset) }
+	write := func() error {
+		err := p.client.storeOffsetIn(ctx, p.watch.readIn, r.Consumer, r.Stream, r.Topic, r.Partition, offset)
+		if refused(err, galgo.CodeHistoryUnavailable) { // The next poll finds that out too.
+			return nil
+		}
+		return err
+	}
 	if !fresh {
 		if v, err := p.check(ctx); err != nil {
 			return v, err
@@ -178,10 +182,8 @@ func (p *cursor) undoStore(ctx context.Context, v bookmark.Verdict) (bookmark.Ve
 	}
 	r := p.request
 	err := p.client.DeleteOffset(ctx, r.Consumer, r.Stream, r.Topic, r.Partition)
-	switch {
-	case refused(err, galgo.CodeUnauthorized): // The member only shares its group. Its next commit replaces the offset.
-		p.watch.again = galgo.FromOffset(0)
-	case err != nil && !refused(err, galgo.CodeConsumerOffsetNotFound) && !isGone(err):
+	// A member that only shares its group may not delete the offset. But a server that says so has refused the commit too.
+	if err != nil && !refused(err, galgo.CodeConsumerOffsetNotFound) && !refused(err, galgo.CodeUnauthorized) && !isGone(err) {
 		return bookmark.Unsure, err
 	}
 	p.stored, p.unchecked = false, false

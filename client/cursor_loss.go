@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
@@ -17,11 +16,11 @@ import (
 type lossWatch struct {
 	begun       bool
 	incarnation uint64 // of the partition; 0 if the server does not tell, as Apache Iggy does not
+	readIn      uint64 // the incarnation of the last batch, and so of the offsets to commit
 	next        uint64 // the offset after the last batch; before the first, the end of the partition
 	lostBelow   uint64 // where the last reported loss has ended, until a poll has messages again
 	// again replaces a poll from the stored offset while that is past messages which the caller has not got.
 	again galgo.PollingStrategy
-	due   *LostError // for the next poll to report
 }
 
 // beginWatch precedes the first poll. It leaves a refusal to that poll, whose error says more.
@@ -41,100 +40,67 @@ func (p *cursor) beginWatch(ctx context.Context) error {
 // passOn notes a batch that the caller gets.
 func (w *lossWatch) passOn(b *Batch) {
 	if b.Len() > 0 {
-		w.next, w.lostBelow, w.again = b.LastOffset()+1, 0, galgo.PollingStrategy{}
+		w.readIn, w.next, w.lostBelow, w.again = w.incarnation, b.LastOffset()+1, 0, galgo.PollingStrategy{}
 	}
 }
 
-// checkLoss returns a *LostError if messages are gone that the cursor should have read before a batch. After any error the
-// caller does not get the batch.
-func (p *cursor) checkLoss(ctx context.Context, from galgo.PollingStrategy, b *Batch) error {
-	if b.Len() == 0 {
+// fetchAfterPurge follows a partition to its new incarnation, and returns a *LostError if the old one had unread messages. The
+// bookmark decides where to go on, because a restore may have brought the same messages back.
+func (p *cursor) fetchAfterPurge(ctx context.Context, from galgo.PollingStrategy, b *Batch) (served bool, _ error) {
+	w := &p.watch
+	b.PartitionID = p.request.Partition
+	l, err := p.locate(ctx, anonymous, wire.LocateTarget{Strategy: galgo.FromOffset(w.next), Incarnation: w.incarnation})
+	if err != nil || l.Incarnation == w.incarnation { // Then the node of the poll is behind.
+		return false, err
+	}
+	lost, unread := &LostError{TopicPartition: p.name(), Offset: w.next, Count: l.Lost, Purged: true}, l.Lost > 0
+	if l.Lost == wire.PurgedUnknown { // As in a Reader, a partition that has never had a message is not reported.
+		lost.Count, unread = 0, w.next > 0
+	}
+	if from == w.again {
+		from = galgo.FromNext()
+	}
+	*w = lossWatch{begun: true, incarnation: l.Incarnation, readIn: w.readIn}
+	if unread {
+		return false, lost
+	}
+	return p.fetch(ctx, from, b)
+}
+
+// checkJump returns a *LostError if a batch begins later than expected because messages were deleted. Compaction and aborted
+// transactions leave such jumps too, and only the server can tell them apart. After any error the caller does not get the batch.
+func (p *cursor) checkJump(ctx context.Context, from galgo.PollingStrategy, b *Batch) error {
+	if from.Kind == galgo.PollNext { // The server lets the poll after its report pass, even if more is gone by then.
+		from = galgo.FromOffset(p.watch.lostBelow)
+	}
+	if from.Kind != galgo.PollFromOffset || from.Value == 0 || b.Len() == 0 || b.first().Offset <= from.Value { // Offset 0 means the start.
 		return nil
 	}
-	first, expected := b.first().Offset, uint64(0)
-	switch from.Kind {
-	case galgo.PollFromOffset:
-		expected = from.Value
-	case galgo.PollNext: // The server lets the poll after its report pass, even if more is gone by then.
-		expected = p.watch.lostBelow
-	}
-	lost, err := p.checkPurge(ctx, first)
-	if lost == nil && err == nil {
-		lost, err = p.checkJump(ctx, expected, first)
-	}
+	l, err := p.locate(ctx, anonymous, wire.LocateTarget{Strategy: galgo.FromFirst()})
+	resumed := min(l.First-l.Aborted, b.first().Offset)
 	switch {
-	case err != nil:
-		p.repeatFrom(min(first, cmp.Or(expected, first)))
+	case isUnsupported(err), err == nil && resumed <= from.Value:
+		return nil
+	case err != nil && p.request.AutoCommit:
+		p.watch.again = from
 		return err
-	case lost == nil:
-		return nil
-	case !lost.Purged:
-		p.takeBack(ctx, p.watch.lostBelow)
-	case p.request.AutoCommit && expected == 0: // Only a deletion of the offset would undo the commit, and not every member may.
-		p.watch.due = lost
-		return nil
-	default:
-		p.repeatFrom(0)
+	case err != nil:
+		return err
+	case p.request.AutoCommit:
+		p.takeBack(ctx, resumed)
 	}
-	return lost
-}
-
-func (p *cursor) repeatFrom(offset uint64) {
-	if p.request.AutoCommit {
-		p.watch.again = galgo.FromOffset(offset)
-	}
+	return p.lost(from.Value, resumed-from.Value)
 }
 
 // takeBack undoes the auto-commit of a poll, so that the messages from an offset on come again, also to the next process.
 // An error here must not cost the report of a loss.
 func (p *cursor) takeBack(ctx context.Context, offset uint64) {
 	r := p.request
-	if !r.AutoCommit {
-		return
-	}
 	p.watch.again = galgo.PollingStrategy{}
-	err := p.client.StoreOffset(ctx, r.Consumer, r.Stream, r.Topic, r.Partition, offset-1)
+	err := p.client.storeOffsetIn(ctx, p.watch.incarnation, r.Consumer, r.Stream, r.Topic, r.Partition, offset-1)
 	if err != nil {
-		p.repeatFrom(offset)
+		p.watch.again = galgo.FromOffset(offset)
 	}
-}
-
-// checkPurge asks the server whenever a batch may be the first one of a partition whose offsets have restarted.
-func (p *cursor) checkPurge(ctx context.Context, first uint64) (*LostError, error) {
-	w := &p.watch
-	if w.incarnation == 0 || w.next > 0 && first >= w.next && w.again == (galgo.PollingStrategy{}) {
-		return nil, nil
-	}
-	l, err := p.locate(ctx, anonymous, wire.LocateTarget{Strategy: galgo.FromOffset(w.next), Incarnation: w.incarnation})
-	if err != nil || l.Incarnation == w.incarnation {
-		return nil, err
-	}
-	lost, unread := &LostError{TopicPartition: p.name(), Offset: w.next, Count: l.Lost, Purged: true}, l.Lost > 0
-	if l.Lost == wire.PurgedUnknown { // As in a Reader, a partition that has never had a message is not reported.
-		lost.Count, unread = 0, w.next > 0
-	}
-	w.incarnation, w.next, w.lostBelow = l.Incarnation, 0, 0
-	if !unread {
-		return nil, nil
-	}
-	return lost, nil
-}
-
-// checkJump finds out why a batch begins later than expected. Compaction and aborted transactions leave such jumps too, and only
-// the server can tell them from a deletion. Offset 0 means the start.
-func (p *cursor) checkJump(ctx context.Context, expected, first uint64) (*LostError, error) {
-	if expected == 0 || first <= expected {
-		return nil, nil
-	}
-	l, err := p.locate(ctx, anonymous, wire.LocateTarget{Strategy: galgo.FromFirst()})
-	if isUnsupported(err) {
-		return nil, nil
-	}
-	resumed := min(l.First-l.Aborted, first)
-	if err != nil || resumed <= expected {
-		return nil, err
-	}
-	return p.lost(expected, resumed-expected), nil
 }
 
 // explainRefusal returns a *LostError for the refusal with which the server reports a loss at the stored offset. The server

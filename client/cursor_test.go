@@ -221,27 +221,29 @@ func TestConsumerOfADeletedTopic(t *testing.T) {
 
 func TestNoAutoCommittedBatchIsDroppedWhenItsCheckFails(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
-		l, spec, locates := newTimeline(s), groupSpec, 0
-		s.Handle(wire.CommandLocate, func(*clienttest.Request) clienttest.Answer {
-			locates++
-			if locates == 2 {
-				return clienttest.Deny(galgo.CodeUnauthorized)
-			}
-			return clienttest.OK(wire.AppendLocations(nil, []wire.Location{{Incarnation: 1}}))
-		})
+		l, spec, polls := newTimeline(s), groupSpec, 0
+		beginsAt := func(first uint64) clienttest.Answer {
+			return clienttest.OK(wire.AppendLocations(nil, []wire.Location{{First: first, Lost: first}}))
+		}
+		s.Script(wire.CommandLocate, beginsAt(0), beginsAt(1), clienttest.Deny(galgo.CodeUnauthorized))
+		s.Handle(wire.CommandGetConsumerOffset, func(*clienttest.Request) clienttest.Answer { return clienttest.OK(nil) })
 		s.Handle(wire.CommandPollMessages, func(r *clienttest.Request) clienttest.Answer {
+			polls++
+			if polls == 1 {
+				l.next = 2 // That is later than the report has said.
+				return clienttest.Deny(galgo.CodeInvalidOffset)
+			}
 			answer := l.poll(r)
-			l.next = 2
+			l.next = 4
 			return answer
 		})
-		spec.Commit = CommitOnPoll
+		spec.Commit, spec.OnLost = CommitOnPoll, func(*LostError) {}
 		k := c.NewGroupConsumer(spec)
-		l.send(4)
+		l.send(6)
 		_, err := nextInAMinute(t, k)
 		if !refused(err, galgo.CodeUnauthorized) {
 			t.Fatalf("error %v, want that of the check", err)
 		}
-		wantUpTo(t, k, 1)
-		wantUpTo(t, k, 3)
+		wantUpTo(t, k, 2)
 	})
 }

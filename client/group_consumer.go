@@ -52,7 +52,7 @@ type GroupConsumerSpec struct {
 //
 // A client is one member of a group. To have two GroupConsumers in the same group, use two clients.
 //
-// If a partition is purged and refilled during a commit or in the 100 ms before it, the old offset
+// At Apache Iggy, if a partition is purged and refilled during a commit or in the 100 ms before it, the old offset
 // may be stored. The member's next poll of that partition deletes it. If the member exits or loses
 // the partition before that poll, the group skips the new messages up to that offset.
 type GroupConsumer struct {
@@ -233,7 +233,7 @@ func (k *GroupConsumer) join(ctx context.Context) error {
 	}
 	for _, p := range k.positions { // A topic that was created again has ended the membership too, and that may be a loss.
 		w := p.watch
-		*p = partitionState{cursor: cursor{client: k.client, request: p.request, watch: lossWatch{begun: w.begun, incarnation: w.incarnation, next: w.next, due: w.due}}}
+		*p = partitionState{cursor: cursor{client: k.client, request: p.request, watch: lossWatch{begun: w.begun, incarnation: w.incarnation, next: w.next}}}
 	}
 	return nil
 }
@@ -318,7 +318,7 @@ func (k *GroupConsumer) commit(ctx context.Context, p *partitionState, pollFollo
 	case err == nil:
 		p.dirty = false
 		return nil
-	case refused(err, galgo.CodeResourceNotFound), refused(err, galgo.CodeInvalidOffset): // reassigned, or purged
+	case refused(err, galgo.CodeResourceNotFound), refused(err, galgo.CodeConsumerGroupPartitionNotOwned), refused(err, galgo.CodeInvalidOffset): // reassigned, or purged
 		p.dirty = false // the bookmark stays, for the rest of the batch
 		k.syncedAt = time.Time{}
 		return nil

@@ -100,9 +100,6 @@ func TestConsumersFollowARecreatedPartition(t *testing.T) {
 					r.want(single.Next, "new", n)
 					r.want(group.Next, "new", n)
 				}
-				r.send("last", 1) // With CommitOnPoll a report follows its batch.
-				r.want(single.Next, "last", 1)
-				r.want(group.Next, "last", 1)
 				want := "[true 10 0 true 10 0 true 13 0 true 13 0]" // Nobody knows where a deleted partition has ended.
 				if how == "purge" {
 					want = "[]"

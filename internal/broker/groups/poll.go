@@ -21,6 +21,8 @@ type Poll struct {
 	Strategy      galgo.PollingStrategy
 	Count         uint32
 	Bytes         int // limit on the size of the batches
+	// Incarnation, unless it is 0, has the poll refused with galgo.CodeHistoryUnavailable in any other.
+	Incarnation uint64
 	// Commit stores the offset of the last message before the client receives it.
 	Commit bool
 	// Receiver, unless it is nil, lets the call set Late instead of committing.
@@ -55,6 +57,9 @@ func (c *Consumer) Poll(ctx context.Context, who Caller, p *Poll) (*fetch.Messag
 	if code != galgo.CodeOK {
 		return nil, c.notFound(code)
 	}
+	if p.Incarnation != 0 && p.Incarnation != from.partition.Incarnation() {
+		return nil, galgo.CodeHistoryUnavailable
+	}
 	if throttled && p.Commit { // The client may have left during the wait, and would lose the messages. Its next poll gets them.
 		return c.fetcher.Empty(from.partition), galgo.CodeOK
 	}
@@ -67,6 +72,9 @@ func (c *Consumer) Poll(ctx context.Context, who Caller, p *Poll) (*fetch.Messag
 		return m, code
 	}
 	switch {
+	case p.Incarnation != 0 && m.Span().Generation != from.partition.PurgeGeneration: // The partition can apply a purge before the local metadata does.
+		m.Release()
+		return nil, galgo.CodeTransientNotAccepted
 	case !p.Commit:
 	case ctx.Err() != nil: // Nobody is left to receive what would be committed.
 		m.Release()

@@ -21,6 +21,7 @@ func (c *conn) poll(ctx context.Context, r *request, who groups.Caller) {
 		return
 	}
 	p := c.pollOf(&m)
+	p.Incarnation = c.incarnationIn(r)
 	announceThrottle(c, r, policy.Consume)
 	messages, code := c.Consumer().Poll(ctx, who, &p)
 	c.suggestRoute(r, m.Consumer, m.Stream, m.Topic, m.Partition.ID)

@@ -143,8 +143,16 @@ func (c *conn) offsetTarget(r *request, consumer galgo.Consumer, stream, topic g
 		return groups.OffsetTarget{}, galgo.CodeTransientNotAccepted
 	}
 	target, code := c.Consumer().OffsetTarget(who, consumer, stream, topic, p)
-	if code == galgo.CodeOK && c.workers != nil && r.Context.Incarnation != 0 { // Only a client of the commands for readers knows one.
+	if code == galgo.CodeOK && c.incarnationIn(r) != 0 {
 		code = target.Expect(c.View(), groups.Position{Incarnation: r.Context.Incarnation})
 	}
 	return target, missingTarget(code)
+}
+
+// incarnationIn returns 0 unless the client can know one: galgo's own, or one that has used the commands for readers.
+func (c *conn) incarnationIn(r *request) uint64 {
+	if c.workers == nil && !c.throttleNotices {
+		return 0
+	}
+	return r.Context.Incarnation
 }

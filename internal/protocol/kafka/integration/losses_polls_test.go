@@ -203,34 +203,34 @@ func TestTheConsumersOfGoReportAPurgeOfUnreadMessages(t *testing.T) {
 					met = append(met, fmt.Sprint(b.LastOffset()))
 					l.must(nil, l.native.PurgeTopic(t.Context(), lossStream, lossTopic))
 				}
-				want := "[9 purged true 90 from 10 9 purged true 20 from 10 3 9]"
-				if mode == client.CommitOnPoll { // The first batch after a purge is committed already, and so precedes the report.
-					want = "[9 9 purged true 90 from 10 3 purged true 20 from 10 9]"
-				}
-				l.want("the batches and losses", met, want)
+				l.want("the batches and losses", met, "[9 purged true 90 from 10 9 purged true 20 from 10 3 9]")
 			})
 		}
 	}
 }
 
-// Its commit races with the purge, and it may not delete the offset that this leaves in the new partition.
+// It may not delete an offset that its commit has left in the new partition.
 func TestAMemberWhoOnlySharesItsGroupSkipsNothingAfterAPurge(t *testing.T) {
 	t.Parallel()
-	l, ctx := newLosses(t, kafkatest.Start(t), 1), t.Context()
-	l.must(l.native.CreateConsumerGroup(ctx, lossStream, lossTopic, "g"))
-	l.must(l.native.CreateUser(ctx, client.UserSpec{Name: "reader", Password: "password", Permissions: &galgo.Permissions{Global: galgo.GlobalPermissions{ReadTopics: true}}}))
-	reader, err := client.Dial(ctx, l.n.Node.Node.Addr().String(), client.WithPassword("reader", "password"))
-	l.must(reader, err)
-	defer reader.Close()
-	var met []string
-	k := reader.NewGroupConsumer(client.GroupConsumerSpec{Group: galgo.NamedID("g"), Stream: lossStream, Topic: lossTopic, Count: 10,
-		OnLost: func(lost *client.LostError) { met = append(met, fmt.Sprint("lost ", lost.Count)) }})
-	for range 2 {
+	for _, mode := range []client.CommitMode{client.CommitOnNext, client.CommitOnPoll} {
+		l, ctx := newLosses(t, kafkatest.Start(t), 1), t.Context()
+		l.must(l.native.CreateConsumerGroup(ctx, lossStream, lossTopic, "g"))
+		l.must(l.native.CreateUser(ctx, client.UserSpec{Name: "reader", Password: "password", Permissions: &galgo.Permissions{Global: galgo.GlobalPermissions{ReadTopics: true}}}))
+		reader, err := client.Dial(ctx, l.n.Node.Node.Addr().String(), client.WithPassword("reader", "password"))
+		l.must(reader, err)
+		defer reader.Close()
+		spec := client.GroupConsumerSpec{Group: galgo.NamedID("g"), Stream: lossStream, Topic: lossTopic, Count: 10, Commit: mode}
+		k := reader.NewGroupConsumer(spec)
 		l.send(0, 15)
-		b, err := k.Next(ctx)
-		l.must(b, err)
-		met = append(met, fmt.Sprint(b.LastOffset()))
+		l.must(k.Next(ctx))
 		l.must(nil, l.native.PurgeTopic(ctx, lossStream, lossTopic))
+		l.send(0, 15)
+		_, err = k.Next(ctx)
+		l.want("the report", err, "partition 0 of t: 5 records from offset 10 on were purged before they were read")
+		l.must(nil, k.Close(ctx))
+
+		b, err := reader.NewGroupConsumer(spec).Next(ctx)
+		l.must(b, err)
+		l.want("the end of the next process's first batch", b.LastOffset(), "9")
 	}
-	l.want("the batches and losses", met, "[9 lost 5 9]")
 }
