@@ -130,11 +130,10 @@ func (k *Consumer) Next(ctx context.Context) (*Batch, error) {
 	}
 }
 
-// skip moves the consumer past lost messages. One that polls from its stored offset is moved by the server, and after a purge
-// the bookmark decides.
+// skip moves the consumer past lost messages. One that polls from its stored offset is moved by the server.
 func (k *Consumer) skip(lost *LostError) {
 	k.batch.count, k.batch.records = 0, nil
-	if k.strategy.Kind == galgo.PollFromOffset && !lost.Purged {
+	if k.strategy.Kind == galgo.PollFromOffset {
 		k.strategy.Value = lost.Offset + lost.Count
 	}
 }
@@ -160,7 +159,7 @@ func (k *Consumer) poll(ctx context.Context) error {
 		return k.awaitStart(ctx)
 	}
 	v, err := k.cursor.poll(ctx, k.strategy, &k.batch)
-	if v == bookmark.Recreated {
+	if v == bookmark.Recreated && k.strategy.Kind == galgo.PollFromOffset { // With any other strategy it has read nothing yet.
 		k.strategy, k.position, k.cursor.bookmark = galgo.FromFirst(), position{}, bookmark.Bookmark{}
 	}
 	return k.failure(v, err)
@@ -171,6 +170,10 @@ func (k *Consumer) poll(ctx context.Context) error {
 func (k *Consumer) awaitStart(ctx context.Context) error {
 	if _, err := k.cursor.fetch(ctx, k.strategy, &k.batch); err != nil {
 		return err
+	}
+	if k.cursor.watch.isOutdated { // It has lost nothing before its start.
+		k.cursor.watch = lossWatch{}
+		return nil
 	}
 	if k.batch.Len() == 0 && k.batch.CurrentOffset+1 < k.strategy.Value {
 		return nil

@@ -37,7 +37,16 @@ func (p *cursor) poll(ctx context.Context, from galgo.PollingStrategy, b *Batch)
 	if from.Kind == galgo.PollNext {
 		from = cmp.Or(p.watch.again, from)
 	}
-	v, err := p.pollChecked(ctx, from, b)
+	var err error
+	v := bookmark.Same
+	if p.watch.isOutdated {
+		*b = Batch{PartitionID: p.request.Partition, buffer: b.buffer}
+		v, err = p.follow(ctx)
+	}
+	if v != bookmark.Same {
+		return v, err
+	}
+	v, err = p.pollChecked(ctx, from, b)
 	if v == bookmark.Same {
 		p.watch.passOn(b)
 		p.stored, p.unchecked = false, false
@@ -47,8 +56,12 @@ func (p *cursor) poll(ctx context.Context, from galgo.PollingStrategy, b *Batch)
 	if err != nil {
 		return v, err
 	}
+	if p.watch.isOutdated {
+		v, err = p.follow(ctx)
+		return cmp.Or(v, bookmark.Unsure), err
+	}
 	if v.Lost() {
-		p.watch.again = galgo.PollingStrategy{}
+		p.watch.again, p.watch.isOutdated = galgo.PollingStrategy{}, p.watch.incarnation != 0
 	}
 	return p.undoStore(ctx, v)
 }
@@ -95,7 +108,8 @@ func (p *cursor) fetch(ctx context.Context, from galgo.PollingStrategy, b *Batch
 	r.Strategy = from
 	err = p.client.pollIn(ctx, p.watch.incarnation, r, b)
 	if refused(err, galgo.CodeHistoryUnavailable) {
-		return p.fetchAfterPurge(ctx, from, b)
+		p.watch.isOutdated, b.PartitionID = true, r.Partition
+		return false, nil
 	}
 	if from.Kind == galgo.PollNext && refused(err, galgo.CodeInvalidOffset) {
 		return false, p.explainRefusal(ctx)
@@ -120,16 +134,21 @@ func (p *cursor) peek(ctx context.Context) bookmark.Peek {
 	}
 }
 
-// store commits an offset, unless the partition has changed. If the partition was confirmed very
-// recently, the commit does not wait for a check: the next poll makes it, or it runs concurrently.
+// store commits an offset, unless the partition has changed. The next poll then finds out how.
 func (p *cursor) store(ctx context.Context, offset uint64, pollFollows bool) (bookmark.Verdict, error) {
-	r, fresh := p.request, p.bookmark.Fresh()
+	v, err := p.storeChecked(ctx, offset, pollFollows)
+	if refused(err, galgo.CodeHistoryUnavailable) {
+		p.watch.isOutdated, p.stored, p.unchecked = true, false, false
+		return bookmark.Unsure, nil
+	}
+	return v, err
+}
+
+// storeChecked does not wait for a check if the partition was confirmed very recently: the next poll makes it, or it runs concurrently.
+func (p *cursor) storeChecked(ctx context.Context, offset uint64, pollFollows bool) (bookmark.Verdict, error) {
+	r, fresh, incarnation := p.request, p.bookmark.Fresh(), p.watch.readIn
 	write := func() error {
-		err := p.client.storeOffsetIn(ctx, p.watch.readIn, r.Consumer, r.Stream, r.Topic, r.Partition, offset)
-		if refused(err, galgo.CodeHistoryUnavailable) { // The next poll finds that out too.
-			return nil
-		}
-		return err
+		return p.client.storeOffsetIn(ctx, incarnation, r.Consumer, r.Stream, r.Topic, r.Partition, offset)
 	}
 	if !fresh {
 		if v, err := p.check(ctx); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"galgo"
+	"galgo/internal/api/bookmark"
 	"galgo/internal/api/topicname"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
@@ -15,6 +16,7 @@ import (
 // lossWatch is what a cursor remembers for that.
 type lossWatch struct {
 	begun       bool
+	isOutdated  bool   // the partition seems to have another incarnation
 	incarnation uint64 // of the partition; 0 if the server does not tell, as Apache Iggy does not
 	readIn      uint64 // the incarnation of the last batch, and so of the offsets to commit
 	next        uint64 // the offset after the last batch; before the first, the end of the partition
@@ -44,27 +46,36 @@ func (w *lossWatch) passOn(b *Batch) {
 	}
 }
 
-// fetchAfterPurge follows a partition to its new incarnation, and returns a *LostError if the old one had unread messages. The
-// bookmark decides where to go on, because a restore may have brought the same messages back.
-func (p *cursor) fetchAfterPurge(ctx context.Context, from galgo.PollingStrategy, b *Batch) (served bool, _ error) {
+// follow moves the watch to the present incarnation of the partition, and returns a *LostError if the old one had unread messages.
+func (p *cursor) follow(ctx context.Context) (bookmark.Verdict, error) {
 	w := &p.watch
-	b.PartitionID = p.request.Partition
 	l, err := p.locate(ctx, anonymous, wire.LocateTarget{Strategy: galgo.FromOffset(w.next), Incarnation: w.incarnation})
-	if err != nil || l.Incarnation == w.incarnation { // Then the node of the poll is behind.
-		return false, err
+	if err != nil {
+		return bookmark.Unsure, err
+	}
+	if l.Incarnation == w.incarnation {
+		w.isOutdated = false
+		return bookmark.Same, nil
 	}
 	lost, unread := &LostError{TopicPartition: p.name(), Offset: w.next, Count: l.Lost, Purged: true}, l.Lost > 0
 	if l.Lost == wire.PurgedUnknown { // As in a Reader, a partition that has never had a message is not reported.
 		lost.Count, unread = 0, w.next > 0
 	}
-	if from == w.again {
-		from = galgo.FromNext()
+	if l.Lost == wire.PurgedUnknown && p.bookmark.Covers(0) { // A restore may have brought the same messages back.
+		v, err := p.bookmark.Check(p.peek(ctx))
+		if v == bookmark.Same {
+			w.incarnation, w.readIn, w.isOutdated = l.Incarnation, l.Incarnation, false
+		}
+		if v != bookmark.Recreated {
+			return v, err
+		}
 	}
 	*w = lossWatch{begun: true, incarnation: l.Incarnation, readIn: w.readIn}
+	p.stored, p.unchecked = false, false // The server has refused the commits of the old incarnation.
 	if unread {
-		return false, lost
+		return bookmark.Recreated, lost
 	}
-	return p.fetch(ctx, from, b)
+	return bookmark.Recreated, nil
 }
 
 // checkJump returns a *LostError if a batch begins later than expected because messages were deleted. Compaction and aborted

@@ -247,3 +247,36 @@ func TestNoAutoCommittedBatchIsDroppedWhenItsCheckFails(t *testing.T) {
 		wantUpTo(t, k, 2)
 	})
 }
+
+// A poll may pass where a commit does not, as at a node of the previous release.
+func TestAPurgeThatOnlyACommitMeetsIsFollowed(t *testing.T) {
+	for kind, consumer := range map[string]func(*Client) anyConsumer{
+		"single": func(c *Client) anyConsumer { return c.NewConsumer(spec) },
+		"group":  func(c *Client) anyConsumer { return c.NewGroupConsumer(groupSpec) },
+	} {
+		bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
+			l, k, incarnation := newTimeline(s), consumer(c), uint64(1)
+			s.Handle(wire.CommandLocate, func(*clienttest.Request) clienttest.Answer {
+				return clienttest.OK(wire.AppendLocations(nil, []wire.Location{{Incarnation: incarnation}}))
+			})
+			s.Handle(wire.CommandStoreConsumerOffset, func(r *clienttest.Request) clienttest.Answer {
+				if r.Context.Incarnation != incarnation {
+					return clienttest.Deny(galgo.CodeHistoryUnavailable)
+				}
+				o, _ := wire.DecodeStoreOffsetRequest(r.Body)
+				l.next = o.Offset + 1
+				return clienttest.OK(nil)
+			})
+			l.send(2)
+			wantUpTo(t, k, 1)
+			incarnation++
+			l.refill(6)
+			for _, last := range []uint64{1, 3, 5} {
+				wantUpTo(t, k, last)
+			}
+			if l.next != 4 {
+				t.Errorf("%s: the stored offset leads to %d, want 4", kind, l.next)
+			}
+		})
+	}
+}

@@ -173,7 +173,7 @@ func (k *GroupConsumer) poll(ctx context.Context, partition uint32) error {
 		p.dirty, p.stored = false, false // continue after the stored offset
 	}
 	lost, isLoss := errors.AsType[*LostError](err)
-	if isLoss && !lost.Purged && p.dirty { // Otherwise the server moves the member past the loss.
+	if isLoss && p.dirty { // Otherwise the server moves the member past the loss.
 		p.mark(lost.Offset + lost.Count - 1)
 	}
 	if isGone(err) { // deleted between the poll and its check

@@ -58,7 +58,7 @@ func (c *Consumer) Poll(ctx context.Context, who Caller, p *Poll) (*fetch.Messag
 		return nil, c.notFound(code)
 	}
 	if p.Incarnation != 0 && p.Incarnation != from.partition.Incarnation() {
-		return nil, galgo.CodeHistoryUnavailable
+		return nil, c.notFound(galgo.CodeHistoryUnavailable)
 	}
 	if throttled && p.Commit { // The client may have left during the wait, and would lose the messages. Its next poll gets them.
 		return c.fetcher.Empty(from.partition), galgo.CodeOK
