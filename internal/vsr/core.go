@@ -77,6 +77,8 @@ type Config struct {
 	Liveness func() Liveness
 	// Spares may be nil, which gives the core its own.
 	Spares *Spares
+	// OversizeAbove, unless it is 0, is the size above which the core keeps no body that has to wait; see oversize.go.
+	OversizeAbove uint32
 }
 
 // DoubtAll is the State.Doubt of a replica whose disk was replaced: it has lost all its views,
@@ -157,6 +159,7 @@ type Ready struct {
 	Send     []Message
 	Commit   []Committed
 	Read     []Read
+	Load     *Header // read this committed op from the log, then call Loaded
 	Transfer []Transfer
 }
 
@@ -168,7 +171,7 @@ func (r *Ready) Fits() bool { return len(r.Append) > 0 && r.Append[0].Op <= *r.T
 // Empty reports whether there is nothing to do.
 func (r *Ready) Empty() bool {
 	return len(r.Append) == 0 && r.Truncate == nil && r.Persist == nil && len(r.Send) == 0 &&
-		len(r.Commit) == 0 && len(r.Read) == 0 && len(r.Transfer) == 0 && len(r.Repair) == 0
+		len(r.Commit) == 0 && len(r.Read) == 0 && len(r.Transfer) == 0 && len(r.Repair) == 0 && r.Load == nil
 }
 
 // Core is the consensus state machine of one group on one replica. It is not safe for concurrent
@@ -460,6 +463,9 @@ func (c *Core) Step(m Message) {
 	}
 	if m.Prepare != nil {
 		m.Prepare.Memory.Hold() // for Ready.Commit, if the prepare gets that far
+		if c.isOversize(&m.Prepare.Header) {
+			defer c.forgetUnappended(m.Prepare)
+		}
 	}
 	from, member := c.MemberOf(&m)
 	if !member || c.status == StatusLearner {

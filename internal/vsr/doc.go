@@ -40,7 +40,8 @@
 //  5. Commit: apply the prepares in order, and call Applied after each or after the last. An entry
 //     without a Prepare was already in the log at startup: read it from there and check its identity.
 //     After a reconfiguration, call Reconfigured before Applied.
-//  6. Read: read from the log for another replica, and pass the result to Fetched.
+//  6. Read: read from the log for another replica, and pass the result to Fetched. Load: read an
+//     oversize op that is to be applied next, and pass it to Loaded.
 //  7. Transfer: do one step of sending or receiving a checkpoint (see TransferAction), after the
 //     writes of earlier Readys. TransferInstall replaces state and log in one durable step. Call
 //     Reconfigured with the membership of the checkpoint before TransferDone.

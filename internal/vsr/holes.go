@@ -159,4 +159,5 @@ func (c *Core) RepairDone(p *Prepare, durable bool) {
 	}
 	c.finishInstall()
 	c.advance()
+	c.shed(p.Op)
 }

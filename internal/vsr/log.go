@@ -25,10 +25,11 @@ type log struct {
 
 // entry is an op that is in the log and not applied yet.
 type entry struct {
-	prepare   *Prepare // nil if the op was already in the log at startup
+	prepare   *Prepare // nil if the op was already in the log at startup, or is oversize
 	header    *Header  // points into prepare, if there is one
 	acks      uint32   // bit i: replica i holds exactly this identity durably
 	appending bool     // handed out in Ready.Append, and AppendDone is pending
+	loading   bool     // handed out in Ready.Load, and Loaded is pending
 }
 
 // cutAppend is an append whose entry was truncated before the append completed. Its completion must

@@ -135,6 +135,7 @@ func (c *Core) AppendDone(op Op, id Identity) {
 	}
 	c.finishInstall()
 	c.advance()
+	c.shed(op)
 }
 
 // ack schedules an acknowledgement for the next Ready, so that one message covers all appends that
@@ -251,6 +252,10 @@ func (c *Core) advance() {
 	}
 	for c.commitOut < min(c.commitMax, c.log.held, c.verified) {
 		e := c.log.entry(c.commitOut + 1)
+		if e.prepare == nil && c.isOversize(e.header) {
+			c.load(e)
+			return
+		}
 		c.commitOut++
 		c.out.Commit = append(c.cfg.Spares.commits.orSpare(c.out.Commit), Committed{Op: e.header.Op, Identity: e.header.Identity, Prepare: e.prepare})
 		if c.leads() {

@@ -8,7 +8,7 @@ func (c *Core) Serving() bool {
 }
 
 // Uncommitted visits the ops above the last applied one, in order. The prepare is nil for an op
-// that was already in the log at startup.
+// that was already in the log at startup, and may be for an oversize one.
 func (c *Core) Uncommitted(visit func(h *Header, p *Prepare)) {
 	for i := range c.log.entries {
 		visit(c.log.entries[i].header, c.log.entries[i].prepare)
