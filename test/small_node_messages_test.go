@@ -244,3 +244,29 @@ func TestMessagesOfALargerNode(t *testing.T) {
 	}
 	small.mustHaveSurvived(nil)
 }
+
+// A node that has lost memory backs up its large messages, and moves them to the cold tier.
+func TestUploadsOfALargerNode(t *testing.T) {
+	testenv.Long(t)
+	r := newSmallNodes(t, 1)
+	s := r.fleet[0]
+	s.env = append(s.env, "GALGO_STORE_URL=file://"+t.TempDir())
+	r.start()
+	r.eventually(0, "topic create s.history --partitions 2", "")
+	for i := range 6 {
+		send, _ := iggyClients(r, 0, "history", i%2)
+		r.check(send(incompressible(60e6 - i)))
+	}
+	s.stop()
+	s.limitMemory(t, shippedBinary(t), 256<<20)
+	s.start()
+	r.eventually(0, "backup create", "")
+	r.eventually(0, "topic update s.history --set segment.ms=1000 --local-retention 1s", "")
+	c := s.dial()
+	until(t, "the messages are only in the store", func() bool {
+		s.mustRun()
+		got, err := c.TopicRetention(t.Context(), loadStream, galgo.NamedID("history"))
+		return err == nil && got.Tier != nil && got.Tier.Cold > 0 && got.Tier.Local == 0
+	})
+	s.mustHaveSurvived(nil)
+}

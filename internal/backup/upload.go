@@ -8,6 +8,7 @@ import (
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/message/batch"
+	"galgo/internal/sys/buffer"
 	"galgo/internal/sys/clock"
 )
 
@@ -128,8 +129,9 @@ func (p *packer) addBlock(ctx context.Context, extents []archive.Extent, block [
 	} else {
 		*last = e
 	}
-	if p.open.Pack().Size >= uint64(p.size) {
-		p.closePack(ctx)
+	oversize := buffer.IsOversize(len(block)) // The pack then has the turn, for which the next such block waits.
+	if oversize || p.open.Pack().Size >= uint64(p.size) {
+		p.closePack(ctx, !oversize)
 	}
 	return extents
 }
@@ -147,14 +149,16 @@ func (p *packer) buffer() (b []byte) {
 }
 
 // closePack starts the upload of the open pack. An upload that fails ends ctx.
-func (p *packer) closePack(ctx context.Context) {
+func (p *packer) closePack(ctx context.Context, reuse bool) {
 	w := p.open
 	p.open, p.packs[w.Pack().Object] = nil, w.Pack()
 	p.uploads.Go(func() error {
 		err := p.series.WritePack(ctx, w)
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.free = append(p.free, w.Buffer())
+		if reuse {
+			p.free = append(p.free, w.Buffer())
+		}
 		return err
 	})
 }
@@ -163,7 +167,7 @@ func (p *packer) closePack(ctx context.Context) {
 // segments that have neither an extent nor an upload out of the index.
 func (p *packer) finish(ctx context.Context, x *archive.Index) error {
 	if p.open != nil && ctx.Err() == nil {
-		p.closePack(ctx)
+		p.closePack(ctx, false)
 	}
 	ended := context.Cause(ctx)
 	if err := cmp.Or(p.uploads.Wait(), ended); err != nil {

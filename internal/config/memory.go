@@ -52,6 +52,16 @@ func (c *Config) BatchLimit() SizeLimit { return c.orFrame(c.BatchMemory()) }
 // BatchMemory is BatchLimit without message_bus.max_message_size.
 func (c *Config) BatchMemory() SizeLimit { return c.share(batchFraction) }
 
+// OversizeAbove returns the size above which a batch can only be from a node with more memory, or 0 if there is no such size.
+func (c *Config) OversizeAbove() int {
+	const least, most, headers = 16 << 20, 64 << 20, 1 << 20 // Smaller ones harm no node, and no node takes larger ones.
+	own := c.BatchMemory().Bytes
+	if own >= most {
+		return 0
+	}
+	return max(own, least) + headers
+}
+
 // ProduceRequestLimit returns the limit on a request of a Kafka producer, which may have batches for many partitions.
 func (c *Config) ProduceRequestLimit() SizeLimit { return c.orFrame(c.share(produceRequestFraction)) }
 

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"time"
 
@@ -302,7 +303,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 	sh, err = data.OpenLog(data.Config{
 		Disk: d, Clock: o.Clock, Executor: l, Cluster: cluster, Shard: uint32(i), Shards: uint32(c.System.Shards), ResumedMax: o.ResumedMax, Replication: o.replication(&e.replicas), Pipeline: c.Partition.PrepareQueueDepth,
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: spares(c.WAL), Salt: o.Random(), SyncApart: o.SyncApart, TrustBodies: o.TrustBodies, Vault: o.vault, WALLimit: int64(c.WAL.Limit),
-		TailBytes: int(c.Partition.TailBytes), TailsBytes: o.Tails / int64(c.System.Shards), RecoveredBytes: int64(c.RecoveredMemory()) / int64(c.System.Shards), Files: e.files,
+		TailBytes: tailBytes(&c), TailsBytes: o.Tails / int64(c.System.Shards), RecoveredBytes: int64(c.RecoveredMemory()) / int64(c.System.Shards), Files: e.files,
 		GroupDeleted: func(p vsr.GroupID, group uint32) bool { return e.members.OffsetsObsolete(uint64(p), group) }, Limits: limits{e}, Producers: o.Producers, MetadataSound: e.meta.Sound, DirectFrom: directFrom(c.Partition),
 		EndedSessions: func() func(uint64) bool {
 			sound, view := e.meta.Sound(), e.View()
@@ -403,7 +404,7 @@ func (o *Options) replication(r *Replicas) replica.Replication {
 	}
 	return replica.Replication{
 		Peers: peers, IsFounder: func() bool { return r.engine.disk.IsNamed(r.engine.View()) && !r.engine.meta.Unproven() }, RecordTicks: uint64(o.RecordTimeout / Tick),
-		Liveness: r.currentLiveness, Lagging: &r.lagging, Background: r.background,
+		Liveness: r.currentLiveness, Lagging: &r.lagging, Background: r.background, OversizeAbove: uint32(oversizeBody(&o.Config)),
 		Node: o.Node, Founders: int(o.founders()), Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), Refused: o.Refused, RepairLogs: o.inCluster(),
 		Rand:           rand.New(rand.NewPCG(o.Random(), o.Random())),
 		HeartbeatLimit: (2 * time.Duration(o.Timing.Heartbeat()) * Tick).Microseconds(),
@@ -448,4 +449,15 @@ func (e *Engine) Close() error {
 		return err
 	}
 	return e.cache.End()
+}
+
+// oversizeBody returns the size above which a body may be in oversize memory, together with the headers of its frame, or 0.
+func oversizeBody(c *config.Config) int {
+	const headers = 4 << 10
+	return max(c.OversizeAbove()-headers, 0)
+}
+
+// tailBytes keeps oversize batches out of the cache, where they would never give up their turn.
+func tailBytes(c *config.Config) int {
+	return min(int(c.Partition.TailBytes), cmp.Or(oversizeBody(c), math.MaxInt))
 }

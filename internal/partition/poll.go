@@ -51,6 +51,9 @@ const PendingPauseMax = segment.PendingPauseMax
 // ErrStale is the error of a Plan that can no longer be read. The caller polls again.
 var ErrStale = segment.ErrStale
 
+// ErrNoMemory is segment.ErrNoMemory.
+var ErrNoMemory = segment.ErrNoMemory
+
 // PollRequest selects the messages of a poll.
 type PollRequest struct {
 	Strategy galgo.PollingStrategy

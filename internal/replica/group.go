@@ -371,6 +371,9 @@ func (g *Group[R]) Turn() []Applied[R] {
 		for _, read := range r.Read {
 			g.read(read)
 		}
+		if r.Load != nil {
+			g.load(*r.Load)
+		}
 		for _, t := range r.Transfer {
 			g.transfer.do(t)
 		}
@@ -539,7 +542,11 @@ func (g *Group[R]) removed() bool { return g.gone }
 // Uncommitted visits the prepares after the last applied op, in order.
 func (g *Group[R]) Uncommitted(visit func(*vsr.Prepare)) {
 	g.Core().Uncommitted(func(h *vsr.Header, p *vsr.Prepare) {
-		if p == nil {
+		switch {
+		case p != nil:
+		case g.host.cfg.IsOversize(h.Size):
+			p = g.loadNow(h)
+		default:
 			p = g.withBody(g.recovered[h.Op-g.recovered[0].Op])
 		}
 		if p != nil {

@@ -51,6 +51,13 @@ type Replication struct {
 	CompareTicks uint64
 	// RecordTicks is how long the end of a reassignment waits for the last of the new members.
 	RecordTicks uint64
+	// OversizeAbove is that of vsr.Config.
+	OversizeAbove uint32
+}
+
+// IsOversize reports whether a body must not wait in memory.
+func (r *Replication) IsOversize(size uint32) bool {
+	return r.OversizeAbove > 0 && size > r.OversizeAbove
 }
 
 // InCluster reports whether there are, or may be, other nodes. Whether a group has other members is a question for the group.

@@ -94,7 +94,7 @@ func (g *Group[R]) coreConfig(m *vsr.Membership) vsr.Config {
 	cfg := &g.host.cfg
 	c := vsr.Config{
 		Cluster: cfg.Cluster, Group: g.id, Incarnation: g.incarnation, Self: g.self, Membership: m,
-		Pipeline: cfg.Pipeline, Boot: cfg.Boot, Rand: cfg.Rand, Timing: cfg.Timing, Spares: &g.host.spares,
+		Pipeline: cfg.Pipeline, Boot: cfg.Boot, Rand: cfg.Rand, Timing: cfg.Timing, Spares: &g.host.spares, OversizeAbove: cfg.OversizeAbove,
 	}
 	if cfg.Liveness != nil {
 		c.Liveness = func() vsr.Liveness {

@@ -20,9 +20,12 @@ func (g *Group[R]) read(r vsr.Read) {
 	}
 	var found []*vsr.Prepare
 	g.host.cfg.Executor.Go(sched.QueueRepair, func() (err error) {
-		found, err = readFor(g.log, g.id, r)
+		found, err = readFor(g.log, g.id, r, g.host.cfg.OversizeAbove > 0)
 		return err
 	}, func(err error) {
+		if errors.Is(err, errNoTurn) { // The peer asks the next replica, and this one again later.
+			err = nil
+		}
 		if err != nil && (g.bodyRemoved == nil || !g.bodyRemoved(r.Op, err)) {
 			g.host.cfg.Note("cannot read an op that a peer has requested; the peer must get the op from another replica: check this node's disk", "group", g.id, "op", r.Op, "err", err)
 		}
@@ -38,7 +41,7 @@ func (g *Group[R]) read(r vsr.Read) {
 }
 
 // readFor returns the requested prepare or, if r.Low is set, the headers from r.Low to r.Op.
-func readFor(log *wal.Log, group vsr.GroupID, r vsr.Read) ([]*vsr.Prepare, error) {
+func readFor(log *wal.Log, group vsr.GroupID, r vsr.Read, takesTurns bool) ([]*vsr.Prepare, error) {
 	first := log.First(group) // read this before the identities, because the event loop may free ops meanwhile
 	if id, ok := log.Identity(group, r.Op); !ok || id != r.Identity {
 		return nil, nil
@@ -47,7 +50,11 @@ func readFor(log *wal.Log, group vsr.GroupID, r vsr.Read) ([]*vsr.Prepare, error
 		if r.Op < first {
 			return nil, nil // the log keeps only the header of the op before first
 		}
-		p, err := log.Read(group, r.Op)
+		read := (*wal.Log).Read
+		if takesTurns {
+			read = readInTurn
+		}
+		p, err := read(log, group, r.Op)
 		if err != nil || p.Identity != r.Identity {
 			return nil, ignoreNotFound(err)
 		}

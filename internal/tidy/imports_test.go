@@ -118,7 +118,7 @@ var table = map[string]row{
 		why: "it is the contract between broker and engine, so it knows neither"},
 
 	// Backups.
-	"internal/backup": {internal: own(". api/adminapi api/topicname backend backup/archive message/batch sys/clock cluster/peer vsr/membership metadata/... partition api/permission replica storage/cipher storage/objstore storage/space vsr"), external: []string{xxh3},
+	"internal/backup": {internal: own(". api/adminapi api/topicname backend backup/archive message/batch sys/buffer sys/clock cluster/peer vsr/membership metadata/... partition api/permission replica storage/cipher storage/objstore storage/space vsr"), external: []string{xxh3},
 		why: "it copies the state of the local replicas to a store, and runs unchanged in the simulator"},
 	"internal/tier": {internal: own(". backup/archive cluster/peer message/batch message/compression metadata/... partition storage/objstore storage/space sys/buffer sys/clock vsr/membership"),
 		why: "it moves segments between replicas and the store, in the server and in the simulator"},
@@ -159,7 +159,7 @@ var table = map[string]row{
 		why: "it joins the shards without sockets or goroutines, so that the simulator runs it unchanged"},
 	"internal/shard": {internal: own(". partition/queue vsr vsr/membership storage/... replica/... message/batch partition/compaction metadata/... partition shard/... sys/atomicvalue sys/clock sys/buffer"), external: []string{xxh3},
 		why: "a shard drives replicas and state machines, and knows neither clients nor connections"},
-	"internal/replica": {internal: own(". vsr vsr/membership storage/... replica/..."), external: []string{xxh3},
+	"internal/replica": {internal: own(". vsr vsr/membership storage/... replica/... sys/buffer"), external: []string{xxh3},
 		why: "a replica knows its state machine only through an interface"},
 	"internal/vsr":            {internal: own("sys/buffer"), external: []string{xxh3}, why: "the consensus core is pure, and knows neither requests nor files"},
 	"internal/vsr/membership": {internal: own("vsr"), why: "it maps nodes to the replicas of the consensus core, which must not know node ids"},

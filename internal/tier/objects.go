@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/partition"
@@ -28,6 +29,9 @@ func newBuffers(c clock.Clock, l partition.UploadLayout) *buffers {
 	return &buffers{room: clock.NewSemaphore(c, piecesMax*size), size: size}
 }
 
+// turnWait is how long a piece with a very large batch waits for memory, before its task fails and is repeated.
+const turnWait = 30 * time.Second
+
 // with calls use with a buffer of n bytes, and counts as much again for each further copy that use makes.
 func (b *buffers) with(ctx context.Context, n, copies uint64, use func([]byte) error) error {
 	if err := b.room.Acquire(ctx, n*(1+copies)); err != nil {
@@ -35,7 +39,11 @@ func (b *buffers) with(ctx context.Context, n, copies uint64, use func([]byte) e
 	}
 	defer b.room.Release(n * (1 + copies))
 	if n > b.size || n < b.size/2 {
-		return use(buffer.Make(int(n)))
+		memory := buffer.Admit(buffer.Lead, int(n), turnWait).Make()
+		if memory == nil {
+			return fmt.Errorf("%w of %d bytes; if that lasts, give the node more memory", partition.ErrNoMemory, n)
+		}
+		return use(memory)
 	}
 	pooled, ok := b.pool.Get().(*[]byte)
 	if !ok {

@@ -41,7 +41,13 @@ func (c blockCodec) place(position uint64) []byte { return le.AppendUint64([]byt
 
 // append appends a block to the start of the object.
 func (c blockCodec) append(object, content []byte) []byte {
-	buffer.MakeRoom(len(object) + len(content) - cap(object))
+	const overheadMax = 1 << 10
+	lacking := len(object) + len(content) - cap(object)
+	if lacking > 0 && buffer.IsOversize(len(content)) {
+		object = buffer.Grow(object, len(content)+overheadMax)
+	} else {
+		buffer.MakeRoom(lacking)
+	}
 	start := len(object)
 	place := c.place(uint64(start))
 	object = le.AppendUint32(object, 0)

@@ -315,14 +315,14 @@ func (f *Fetcher) endPoll(request *backend.PollRequest, last uint64, delivered b
 	return request.Kind != galgo.ConsumerGroup || f.backend.Polled(*request, last, delivered)
 }
 
-// readFailed logs a disk error. Corruption fails the poll; any other error makes it empty, unless the cold tier has caused it.
+// readFailed logs a disk error. Corruption fails the poll; any other error makes it empty, unless the cold tier or the memory has caused it.
 func (f *Fetcher) readFailed(p *metadata.Partition, m *Messages, err error) galgo.Code {
 	if load, pending := errors.AsType[*partition.Pending](err); pending {
 		f.LacksCold = true
 		f.cold.missed = append(f.cold.missed, load)
 		return galgo.CodeTransientNotAccepted
 	}
-	if errors.Is(err, partition.ErrStale) && m.plan.HasUploads() {
+	if errors.Is(err, partition.ErrNoMemory) || errors.Is(err, partition.ErrStale) && m.plan.HasUploads() {
 		return galgo.CodeTransientNotAccepted
 	}
 	f.service.cfg.Warn("cannot read messages for a poll, so the client gets an error or no messages; check the disk, and run galgo cluster status to see corrupt files", slog.Uint64("group", p.Group), slog.String("error", err.Error()))

@@ -38,9 +38,13 @@ func (w *window) fill(m *Messages, capacity int) {
 		w.tooLong, w.messages = size, append(w.messages, galgo.Message{Offset: m.First, ServerTimestamp: batch.Batch(m.Chunks[0]).BaseTimestamp()})
 		return
 	}
-	buffer.WhenFree(m.Bytes-cap(w.records), func() { w.records = slices.Grow(w.records, m.Bytes) })
-	for _, chunk := range m.Chunks {
-		w.records = append(w.records, chunk...)
+	if len(m.Chunks) == 1 && buffer.IsOversize(m.Bytes) { // It is a whole batch, in memory that is never reused.
+		w.records = m.Chunks[0]
+	} else {
+		w.records = buffer.Grow(w.records, m.Bytes)
+		for _, chunk := range m.Chunks {
+			w.records = append(w.records, chunk...)
+		}
 	}
 	for b := range batch.All(w.records) {
 		w.messages = batch.AppendMessages(w.messages, b)

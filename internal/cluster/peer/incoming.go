@@ -88,7 +88,11 @@ func (in *incoming) readRecord(r *bufio.Reader) error {
 		return in.readFrame(r, h.size)
 	}
 	in.deliverFrames()
-	body, err := in.readInto(make([]byte, 0, min(h.size, allocFirst)), r, h.size, false)
+	body, err := in.readInto(make([]byte, 0, min(h.size, allocFirst)), r, h.size, useOf(h.kind))
+	if err == errNoRoom {
+		in.refuse(h.kind, binary.LittleEndian.Uint64(body), h.size)
+		return nil
+	}
 	if err != nil {
 		return err
 	}
@@ -107,7 +111,10 @@ func (in *incoming) pace(size int) {
 		return
 	}
 	in.deliverFrames()
-	buffer.WhenFree(in.unpaced, func() {})
+	turn := buffer.Admit(buffer.Copy, in.unpaced, turnWait)
+	if turn != nil { // Otherwise it goes on, because these bytes may be what frees the memory.
+		turn.Bind(nil)
+	}
 	in.unpaced = 0
 }
 
@@ -190,12 +197,38 @@ func (in *incoming) frameBytes(r *bufio.Reader, size int) (b []byte, memory *buf
 	} else {
 		b = make([]byte, allocFirst)
 	}
-	b, err = in.readInto(b[:0], r, size, true)
+	b, err = in.readInto(b[:0], r, size, buffer.Follow)
 	return b, memory, err
 }
 
-// errNoRoom means that a frame was skipped for lack of memory. To its group it is lost, which is always safe.
-var errNoRoom = errors.New("peer: no memory for the frame")
+// errNoRoom means that a record was skipped for lack of memory. To the group of a frame it is lost, which is always safe.
+var errNoRoom = errors.New("peer: no memory for the record")
+
+// turnWait is how long a connection stands still for memory. It is well below idleTimeout, and the records behind may be what
+// frees the memory.
+const turnWait = 2 * time.Second
+
+// useOf returns the use of a record that is no frame. A large request is a batch that this node is to propose.
+func useOf(kind recordKind) buffer.Use {
+	if kind == recordCall {
+		return buffer.Lead
+	}
+	return buffer.Serve
+}
+
+// refuse ends the call whose request or response was skipped. The caller tries again.
+func (in *incoming) refuse(kind recordKind, id uint64, size int) {
+	in.delivering.Lock()
+	defer in.delivering.Unlock()
+	switch {
+	case in.closed:
+	case kind == recordCall:
+		in.link.respond(id, nil)
+	default:
+		in.link.links.calls.fail(in.link.id, id)
+		in.window.release(size)
+	}
+}
 
 // skip reads over the rest of a frame, and returns errNoRoom unless the connection fails.
 func (in *incoming) skip(r *bufio.Reader, left int) error {
@@ -211,24 +244,16 @@ func (in *incoming) skip(r *bufio.Reader, left int) error {
 	return errNoRoom
 }
 
-// readInto reads a record into an empty buffer. A buffer that is too small grows as the data arrives.
-func (in *incoming) readInto(b []byte, r *bufio.Reader, size int, mayLose bool) ([]byte, error) {
+// readInto reads a record into an empty buffer. One that is too small is replaced when it is full, or else is returned with errNoRoom.
+func (in *incoming) readInto(b []byte, r *bufio.Reader, size int, use buffer.Use) ([]byte, error) {
 	for len(b) < size {
 		n := len(b)
 		if n == cap(b) {
-			larger, allocate := min(size, 4*n), buffer.Make
-			if mayLose {
-				allocate = buffer.TryMake
+			whole := buffer.Admit(use, size, turnWait).Make()
+			if whole == nil {
+				return b, in.skip(r, size-n)
 			}
-			buffer.WhenFree(larger, func() {
-				space := allocate(larger)
-				if space != nil {
-					b = append(space[:0], b...)
-				}
-			})
-		}
-		if n == cap(b) {
-			return nil, in.skip(r, size-n)
+			b = append(whole[:0], b...)
 		}
 		b = b[:cap(b)]
 		least := min(len(b)-n, readStep)

@@ -215,7 +215,7 @@ func (s *Server) poll(read backend.Read, into *pollBuffer) []byte {
 			return appendResult(nil, read.What, &r, nil)
 		case err == nil:
 			r.Messages = partition.Received{Count: reply.Count, First: reply.First, Last: reply.Last, Selected: plan.Selected(), Earliest: plan.First}
-			return appendResult(buffer.Make(resultSize + partition.LossesSize + tierSize + messagesSize + reply.Bytes)[:0], read.What, &r, reply.Chunks)
+			return appendResult(buffer.Grow(nil, resultSize+partition.LossesSize+tierSize+messagesSize+reply.Bytes), read.What, &r, reply.Chunks)
 		case read.Suspect != nil, errors.Is(err, partition.ErrStale):
 		case corrupt:
 			r.Code = galgo.CodeCannotReadMessage

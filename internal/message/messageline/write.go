@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
-	"slices"
 	"strconv"
 	"unicode/utf8"
 
@@ -162,7 +161,7 @@ const reservedFrom = 1 << 20
 func (w *Writer) reserve(size int) {
 	const following = 64 << 10
 	if size >= reservedFrom && size+following > cap(w.Buf)-len(w.Buf) {
-		buffer.WhenFree(len(w.Buf)+size, func() { w.Buf = slices.Grow(w.Buf, size+following) })
+		w.Buf = buffer.Grow(w.Buf, size+following)
 	}
 }
 

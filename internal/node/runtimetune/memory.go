@@ -16,6 +16,7 @@ import (
 // tuneGC sets GOGC and the memory limit of the process, unless the environment sets them. allowed is how
 // much memory it may use, 0 if that is not known.
 func tuneGC(c config.Config, allowed int64, environ []string) {
+	buffer.SetOversize(c.OversizeAbove()) // Like the budget, it stays as at the start.
 	if !isSet(environ, "GOGC") {
 		debug.SetGCPercent(GCPercent)
 	}

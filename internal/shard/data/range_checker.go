@@ -54,7 +54,7 @@ func (rk *rangeChecker) checkNext(g *dataGroup, c *cursor, size uint64, done fun
 		return err
 	}, func(err error) {
 		switch {
-		case errors.Is(err, partition.ErrStale) || g.machine != machine:
+		case errors.Is(err, partition.ErrStale) || errors.Is(err, partition.ErrNoMemory) || g.machine != machine:
 			done(0)
 			return
 		case err != nil:

@@ -192,7 +192,9 @@ func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, promis
 	}
 	r, err := replica.ReplayLog(replica.ReplayConfig{
 		Log: d.log, Dir: dir, Group: s.ID, Self: self, Membership: members, Checkpoint: row.head, KeepHoles: d.cfg.RepairLogs, CorruptFile: corruptFile,
-		Sheds: func(p *vsr.Prepare) bool { return d.recovered.sheds(p, d.cfg.recoveredLimit()) },
+		Sheds: func(p *vsr.Prepare) bool {
+			return d.cfg.IsOversize(p.Size) || d.recovered.sheds(p, d.cfg.recoveredLimit())
+		},
 	}, func(p *vsr.Prepare) {
 		d.apply(g, p)
 		d.recovery.replayWriter.afterOp(g)

@@ -258,7 +258,11 @@ func (m *repairer) runJob(w *corruptRange, job func(*segment.Scanner) error, the
 			then(x)
 			return
 		}
-		if err != nil && !errors.Is(err, partition.ErrStale) && w.attempts > 1 {
+		switch {
+		case err == nil || errors.Is(err, partition.ErrStale) || w.attempts <= 1:
+		case errors.Is(err, partition.ErrNoMemory):
+			m.report(w, x, err.Error(), "; if that lasts, give the node more memory")
+		default:
 			if m.useUpload(w, x, &segment.VoteResult{Fault: err.Error()}) {
 				return
 			}

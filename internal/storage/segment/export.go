@@ -5,9 +5,11 @@ import (
 	"errors"
 	"io"
 	"sync/atomic"
+	"time"
 
 	"galgo/internal/message/batch"
 	"galgo/internal/storage/disk"
+	"galgo/internal/sys/buffer"
 )
 
 // Export is a snapshot of a store from which any goroutine may read the batches, for a backup.
@@ -70,7 +72,7 @@ func (x *Export) IsLocal(i int) bool {
 }
 
 // Read verifies and decrypts the batches of segment i from the byte position from up to until, and passes each to visit,
-// which must not keep it. offset is that of the batch at from. The error is that of visit, ErrStale, a *CorruptionError
+// which must not keep it. offset is that of the batch at from. The error is that of visit, ErrStale, ErrNoMemory, a *CorruptionError
 // or an I/O error.
 func (x *Export) Read(i int, from, offset, until uint64, visit func(batch.Batch) error) error {
 	return x.read(i, from, offset, until, false, visit)
@@ -80,6 +82,9 @@ func (x *Export) Read(i int, from, offset, until uint64, visit func(batch.Batch)
 func (x *Export) ReadAnyFile(i int, from, offset, until uint64, visit func(batch.Batch) error) error {
 	return x.read(i, from, offset, until, true, visit)
 }
+
+// exportTurnWait is long, because an export holds up no other job, and its failure repeats a whole upload.
+const exportTurnWait = 30 * time.Second
 
 func (x *Export) read(i int, from, offset, until uint64, anyFile bool, visit func(batch.Batch) error) error {
 	if x.remote != nil {
@@ -91,7 +96,7 @@ func (x *Export) read(i int, from, offset, until uint64, anyFile bool, visit fun
 	s := &x.spans[i]
 	w := &walker{
 		seg: s.seg, file: bytes.NewReader(nil), partition: uint64(x.cfg.Partition), encryptor: x.cfg.encryptor(s.seg.generation),
-		pos: from, next: offset, end: min(s.end, until), readSize: CopyBytes, buffer: reusedBuffer(),
+		pos: from, next: offset, end: min(s.end, until), readSize: CopyBytes, buffer: (&reusedWindow{use: buffer.Follow, wait: exportTurnWait}).take,
 	}
 	if w.pos < w.end {
 		f, err := x.cfg.source(byName).open(s.seg.logName)

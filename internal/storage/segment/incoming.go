@@ -104,7 +104,7 @@ func (in *Incoming) Reread(at Position) (*Run, Position, error) {
 		if err != nil {
 			return nil, at, err
 		}
-		r.Batches = append(r.Batches, b...)
+		r.Batches = append(buffer.Grow(r.Batches, len(b)), b...)
 	}
 	r.sum = xxh3.Hash128(r.Batches).Bytes()
 	return r, in.seg.position(w.pos, w.next), nil
@@ -173,9 +173,6 @@ type shifted struct {
 
 func (s shifted) ReadAt(b []byte, off int64) (int, error) { return s.file.ReadAt(b, off-s.from) }
 
-// ErrNoMemory is the error of Verify if the process has no room for the next batch now.
-var ErrNoMemory = errors.New("no memory for a batch")
-
 // Verify takes the next bytes of the segment, decrypted, and returns the batches that they complete.
 // It does no I/O. The error wraps ErrNoMemory, or is a *CorruptionError, and Next then tells which batch is corrupt.
 func (in *Incoming) Verify(chunks [][]byte) ([]*Run, error) {
@@ -186,7 +183,7 @@ func (in *Incoming) Verify(chunks [][]byte) ([]*Run, error) {
 	// Such a batch gets all its memory at once, or none. Several transfers that each grow one could not wait for each other.
 	whole := len(in.rest) + lacking
 	if cap(in.rest) < whole {
-		space := buffer.TryMake(whole)
+		space := buffer.Admit(buffer.Follow, whole, 0).Make() // A wait would hold up the transfer that has the turn.
 		if space == nil {
 			return nil, fmt.Errorf("%w of %d bytes", ErrNoMemory, whole)
 		}

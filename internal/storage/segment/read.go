@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"io"
 	"sync/atomic"
+	"time"
 
 	"galgo/internal/message/batch"
+	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
 	"galgo/internal/sys/buffer"
 )
@@ -45,7 +47,7 @@ type LoadLimiter interface{ WaitToLoad(bytes int) }
 //
 // The error is ErrStale if the files were removed since the plan was made, or if a batch in memory
 // is corrupt; the caller polls again. It is a *CorruptionError if a file or an upload is corrupt, a *Pending if
-// the object store has yet to deliver, and otherwise an I/O error. After an error the reply is empty, so that a failure never looks like the end of
+// the object store has yet to deliver, ErrNoMemory, and otherwise an I/O error. After an error the reply is empty, so that a failure never looks like the end of
 // the partition.
 func (p *Plan) Read(r *Reply) error {
 	r.Reset()
@@ -168,18 +170,31 @@ func (r *Reply) buffer(n int) []byte { return r.own(buffer.Take(n)) }
 
 // window is buffer for the next part of a file. While the reply is empty it releases the earlier buffers, because any number
 // of hidden batches may precede the first message.
-func (r *Reply) window(n int) (b []byte) {
+func (r *Reply) window(n int) []byte {
 	if r.Count == 0 {
 		r.releaseBuffers()
 	}
+	wait := turnWait
 	if r.Limiter != nil {
 		r.Limiter.WaitToLoad(n)
+		wait = pollTurnWait
 	}
-	if r.Limiter != nil && n > windowMax {
-		buffer.WhenFree(n, func() { b = r.buffer(n) })
-		return b
+	if !needsTurn(n) {
+		return r.buffer(n)
 	}
-	return r.buffer(n)
+	turn := buffer.Admit(buffer.Serve, n, wait)
+	if turn == nil {
+		return nil
+	}
+	return turn.Bind(r.buffer(n))
+}
+
+// pollTurnWait replaces turnWait for the poll of a client, which holds up no job.
+const pollTurnWait = 5 * time.Second
+
+// hasTurn reports whether the reply may keep the record that was added last, and would wait for itself if it read another such.
+func (r *Reply) hasTurn(last []byte) bool {
+	return r.Count > 0 && buffer.IsOversize(len(last)+cipher.TagSize)
 }
 
 // add adds the wanted messages of a record and reports whether the reply is full.
@@ -338,8 +353,8 @@ func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 		if full {
 			s.seg.bookmark.set(indexEntry{offset: head.base, time: head.time, pos: w.pos - head.length}, head.length)
 		}
-		if full || err != nil {
-			return full, err
+		if full || err != nil || r.hasTurn(b) {
+			return full || err == nil, err
 		}
 		// A whole window for the last batch would double the reads of a scan.
 		w.readSize = min(w.readSize, max(p.bytes-r.Bytes, windowMin))

@@ -3,11 +3,11 @@ package segment
 import (
 	"errors"
 	"io"
-	"slices"
 	"sort"
 	"sync"
 
 	"galgo/internal/message/batch"
+	"galgo/internal/sys/buffer"
 )
 
 // scanBlock is the granularity of read errors on a device, in bytes.
@@ -18,12 +18,15 @@ const scanBlock = 4 << 10
 type salvageReader struct {
 	walker
 	boundaries func() []indexEntry
+	// memory tells whether a batch has passed for corrupt only because it got no window. All results are then void.
+	memory *reusedWindow
 }
 
 func (x *Scanner) salvageReader(file io.ReaderAt, at Position) *salvageReader {
-	return &salvageReader{boundaries: sync.OnceValue(x.boundaries), walker: walker{
+	memory := &reusedWindow{use: buffer.Follow, wait: turnWait}
+	return &salvageReader{boundaries: sync.OnceValue(x.boundaries), memory: memory, walker: walker{
 		seg: x.seg, file: file, partition: uint64(x.cfg.Partition), encryptor: x.cfg.encryptor(x.seg.generation),
-		pos: at.Pos, next: at.Offset, end: x.end, readSize: CopyBytes / 4, buffer: reusedBuffer(),
+		pos: at.Pos, next: at.Offset, end: x.end, readSize: CopyBytes / 4, buffer: memory.take,
 	}}
 }
 
@@ -154,7 +157,7 @@ func (p *Plan) ReadOrSuspect(r *Reply) (*Position, error) {
 		if _, pending := errors.AsType[*Pending](err); pending || errors.Is(err, errUpload) {
 			return true
 		}
-		return err == nil || p.lenient || p.received != nil || errors.Is(err, ErrStale) || errors.Is(err, errUndecodable)
+		return err == nil || p.lenient || p.received != nil || errors.Is(err, ErrStale) || errors.Is(err, errUndecodable) || errors.Is(err, ErrNoMemory)
 	}
 	err := p.Read(r)
 	if !final(err) { // Read uses large windows and may rebuild an index, so it can fail on bytes that the poll does not need
@@ -182,9 +185,11 @@ func (p *Plan) salvageSpan(s *span, into *Reply) (full bool, err error) {
 				if !p.wants(&head) {
 					continue
 				}
-				if full, err = into.add(p, slices.Clone(b), &head); err != nil {
+				full, err = into.add(p, append(buffer.Grow(nil, len(b)), b...), &head)
+				if err != nil {
 					return err
 				}
+				full = full || into.hasTurn(b)
 			case s.salvageable:
 				if !r.skipBefore(p.want) {
 					return err
@@ -214,7 +219,7 @@ func (p *Plan) readDamaged(s *span, r *Reply) (full bool, err error) {
 
 // needsUpload reports whether a read of the file has failed in a way that the upload makes up for.
 func (s *span) needsUpload(err error) bool {
-	return err != nil && s.salvageable && !s.seg.gone.Load() && !errors.Is(err, errUndecodable)
+	return err != nil && s.salvageable && !s.seg.gone.Load() && !errors.Is(err, errUndecodable) && !errors.Is(err, ErrNoMemory)
 }
 
 // skipBefore skips a corrupt batch, and reports whether all skipped messages are known to be before

@@ -11,6 +11,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"galgo/internal/storage/disk"
+	"galgo/internal/sys/buffer"
 )
 
 // CopyBytes is the number of bytes that one replica requests from another at a time. The batch that
@@ -44,7 +45,7 @@ func (s *segment) position(pos, offset uint64) Position {
 
 // Scanner reads the batches that were committed in one segment when the scanner was made, for the
 // scrub and for repair. Its methods change no file, and may run on any goroutine. They fail with
-// ErrStale if the segment has been dropped, or is no longer Local.
+// ErrStale if the segment has been dropped, or is no longer Local, and with ErrNoMemory.
 type Scanner struct {
 	span
 	cfg         *Config
@@ -150,7 +151,7 @@ func (x *Scanner) Copy(from Position) (c Copy, corrupt *Position, err error) {
 			c.From = r.position()
 			return x.each(r, r.pos+CopyBytes, func(b []byte) {
 				if len(c.Batches) == 0 || len(c.Batches)+len(b) <= ReplyMax { // only the last batch can exceed the limit
-					c.Batches = append(c.Batches, b...)
+					c.Batches = append(buffer.Grow(c.Batches, len(b)), b...)
 				}
 			})
 		}
@@ -265,7 +266,11 @@ func (x *Scanner) with(mode readMode, at Position, read func(*salvageReader) err
 		file = f
 	}
 	if err == nil || errors.Is(err, disk.ErrNotExist) {
-		err = read(x.salvageReader(patched{file, x.patches}, at))
+		r := x.salvageReader(patched{file, x.patches}, at)
+		err = read(r)
+		if r.memory.refused {
+			err = ErrNoMemory
+		}
 	}
 	if x.seg.gone.Load() || x.seg.cold.Load() && !x.salvageable { // the file may have been reused for another segment
 		return ErrStale

@@ -9,6 +9,7 @@ import (
 
 	"galgo/internal/message/batch"
 	"galgo/internal/storage/cipher"
+	"galgo/internal/sys/buffer"
 )
 
 // VoteInput holds the other replicas' copies of a segment, starting at a position.
@@ -63,7 +64,14 @@ func (x *Scanner) Vote(h VoteInput) (VoteResult, error) {
 	err := x.with(fromDevice, h.From, func(device *salvageReader) error {
 		return x.with(byName, h.From, func(cache *salvageReader) error {
 			c.device, c.cache = device, cache
+			readers := append([]*salvageReader{device, cache}, c.others...)
+			for _, r := range readers {
+				r.memory.use = buffer.Copy // One of h.Copies has the turn.
+			}
 			c.run()
+			if slices.ContainsFunc(readers, func(r *salvageReader) bool { return r.memory.refused }) {
+				return ErrNoMemory
+			}
 			return nil
 		})
 	})

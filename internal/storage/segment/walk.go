@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"galgo/internal/message/batch"
 	"galgo/internal/storage/cipher"
@@ -39,13 +40,13 @@ type walker struct {
 	unread   uint64             // bytes by which the window can grow
 	readSize int                // size of a window
 	inPieces bool               // see windowPiece
-	buffer   func(n int) []byte // allocates a window; records share its memory
+	buffer   func(n int) []byte // allocates a window, or returns nil for ErrNoMemory; records share its memory
 
 	firstReadSize int // replaces readSize for the first window, unless it is 0
 }
 
 // record returns the next record, or nil at the end. The error is a *CorruptionError, ErrStale if
-// the segment is gone or cold, or an I/O error.
+// the segment is gone or cold, ErrNoMemory, or an I/O error.
 func (w *walker) record() ([]byte, recordHead, error) {
 	if w.pos == w.end {
 		return nil, recordHead{}, nil
@@ -61,7 +62,8 @@ func (w *walker) record() ([]byte, recordHead, error) {
 	if err := w.checkHead(&head); err != nil {
 		return nil, recordHead{}, err
 	}
-	if b, err = w.bytes(head.length); err != nil {
+	b, err = w.bytes(head.length)
+	if err != nil {
 		return nil, recordHead{}, err
 	}
 	if err := w.check(b); err != nil {
@@ -146,7 +148,12 @@ func (w *walker) checkHead(r *recordHead) error {
 func (w *walker) bytes(n uint64) ([]byte, error) {
 	if w.pos < w.at || w.pos+n > w.at+uint64(len(w.window))+w.unread {
 		w.unread, w.firstReadSize = min(max(n, uint64(cmp.Or(w.firstReadSize, w.readSize))), w.end-w.pos), 0
-		w.window, w.at = w.newWindow(int(w.unread))[:0], w.pos
+		w.window, w.at = nil, w.pos // The last one may have the turn.
+		w.window = w.newWindow(int(w.unread))
+		if w.window == nil {
+			w.unread = 0
+			return nil, fmt.Errorf("%w of %d bytes", ErrNoMemory, n)
+		}
 	}
 	from, have := w.pos-w.at, uint64(len(w.window))
 	if from+n > have {
@@ -162,13 +169,13 @@ func (w *walker) bytes(n uint64) ([]byte, error) {
 	return w.window[from : from+n : from+n], nil
 }
 
-// newWindow allocates a window of n bytes. For an encrypted .log file it adds cipher.TagSize bytes
+// newWindow returns room for n bytes, or nil. For an encrypted .log file it adds cipher.TagSize bytes
 // of capacity, which the cipher needs after the last record.
 func (w *walker) newWindow(n int) []byte {
 	if w.encryptor == nil {
-		return w.buffer(n)
+		return w.buffer(n)[:0]
 	}
-	return w.buffer(n + cipher.TagSize)[:n]
+	return w.buffer(n + cipher.TagSize)[:0]
 }
 
 func (w *walker) fault(err error) error {
@@ -191,15 +198,37 @@ func (w *walker) corruptionAt(pos uint64, reason string) error {
 	return &CorruptionError{Kind: ErrCorrupt, Group: w.seg.group, File: w.seg.logName, Pos: pos, Reason: reason}
 }
 
-// reusedBuffer returns a function for walker.buffer that gives the same memory each time.
-// It is for callers that need a record only until they read the next one.
-func reusedBuffer() func(n int) []byte {
-	var window []byte
-	return func(n int) []byte {
-		if cap(window) < n {
-			window = nil // so that there is room for the next
-			buffer.WhenFree(n, func() { window = buffer.Make(n) })
-		}
-		return window[:n]
-	}
+// turnWait is how long a job waits for the turn of a large batch. Other jobs wait behind it, and the batch that has the turn
+// may need one of those.
+const turnWait = 2 * time.Second
+
+// reusedWindow gives a walker the same memory each time. It is for callers that need a record only until they read the next one.
+type reusedWindow struct {
+	use     buffer.Use
+	wait    time.Duration
+	bytes   []byte
+	refused bool // a window was not admitted, and so is no later large one
 }
+
+// reusedBuffer returns a function for walker.buffer.
+func reusedBuffer() func(n int) []byte {
+	return (&reusedWindow{use: buffer.Follow, wait: turnWait}).take
+}
+
+func (w *reusedWindow) take(n int) []byte {
+	if cap(w.bytes) >= n && !buffer.IsOversize(cap(w.bytes)) { // Each oversize batch takes a turn of its own.
+		return w.bytes[:n]
+	}
+	w.bytes = nil // It may have the turn.
+	switch {
+	case !needsTurn(n):
+		w.bytes = buffer.Make(n)
+	case !w.refused:
+		w.bytes = buffer.Admit(w.use, n, w.wait).Make()
+		w.refused = w.bytes == nil
+	}
+	return w.bytes
+}
+
+// needsTurn reports whether a window has its size from a large batch.
+func needsTurn(n int) bool { return n > windowMax+cipher.TagSize }

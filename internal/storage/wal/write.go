@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"galgo/internal/storage/disk"
+	"galgo/internal/sys/buffer"
 	"galgo/internal/vsr"
 )
 
@@ -371,7 +372,7 @@ func (l *Log) scratchBytes(recs []Record) int {
 // grown returns b, or a new buffer if the capacity of b is below n.
 func grown(b []byte, n int) []byte {
 	if cap(b) < n {
-		return make([]byte, 0, n+n/4)
+		return buffer.Make(n + min(n/4, scratchKeep))[:0]
 	}
 	return b
 }
