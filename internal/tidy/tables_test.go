@@ -275,7 +275,7 @@ func (t *tree) errorTexts(dir string) map[string]string {
 // need no entry: each says itself what would be right.
 var refusing = []string{"internal/storage/cipher", "internal/storage/disk", "internal/metadata", "internal/metadata/stored", "internal/node", "internal/partition", "internal/replica",
 	"internal/shard", "internal/shard/data", "internal/shard/datadir", "internal/shard/meta", "internal/storage/segment",
-	"internal/storage/snapshot", "internal/storage/superblock", "internal/storage/wal"}
+	"internal/storage/snapshot", "internal/storage/superblock", "internal/storage/wal", "internal/sys/buffer"}
 
 // inside are errors of these packages that a caller deals with.
 var inside = map[string]string{

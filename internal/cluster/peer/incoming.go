@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zeebo/xxh3"
+
 	"galgo/internal/sys/buffer"
 	"galgo/internal/sys/socket"
 	"galgo/internal/vsr"
@@ -88,7 +90,7 @@ func (in *incoming) readRecord(r *bufio.Reader) error {
 		return in.readFrame(r, h.size)
 	}
 	in.deliverFrames()
-	body, err := in.readInto(make([]byte, 0, min(h.size, allocFirst)), r, h.size, useOf(h.kind))
+	body, err := in.readInto(make([]byte, 0, min(h.size, allocFirst)), r, h)
 	if err == errNoRoom {
 		in.refuse(h.kind, binary.LittleEndian.Uint64(body), h.size)
 		return nil
@@ -111,10 +113,7 @@ func (in *incoming) pace(size int) {
 		return
 	}
 	in.deliverFrames()
-	turn := buffer.Admit(buffer.Copy, in.unpaced, turnWait)
-	if turn != nil { // Otherwise it goes on, because these bytes may be what frees the memory.
-		turn.Bind(nil)
-	}
+	buffer.Admit(buffer.Copy, in.unpaced, turnWait).Bind(nil) // It is never oversize, and so goes on in the end.
 	in.unpaced = 0
 }
 
@@ -197,7 +196,7 @@ func (in *incoming) frameBytes(r *bufio.Reader, size int) (b []byte, memory *buf
 	} else {
 		b = make([]byte, allocFirst)
 	}
-	b, err = in.readInto(b[:0], r, size, buffer.Follow)
+	b, err = in.readInto(b[:0], r, recordHead{kind: recordFrame, size: size})
 	return b, memory, err
 }
 
@@ -208,12 +207,19 @@ var errNoRoom = errors.New("peer: no memory for the record")
 // frees the memory.
 const turnWait = 2 * time.Second
 
-// useOf returns the use of a record that is no frame. A large request is a batch that this node is to propose.
-func useOf(kind recordKind) buffer.Use {
-	if kind == recordCall {
-		return buffer.Lead
+// memoryFor returns the memory for a large record, or nil.
+func memoryFor(h recordHead) []byte {
+	use, admit := buffer.Serve, buffer.Admit
+	switch h.kind {
+	case recordFrame:
+		use = buffer.Follow
+	case recordCall: // It is a batch that this node is to propose.
+		use = buffer.Lead
 	}
-	return buffer.Serve
+	if h.kind == recordFrame || buffer.IsOversize(h.size) {
+		admit = buffer.TryAdmit
+	}
+	return admit(use, h.size, turnWait).Make()
 }
 
 // refuse ends the call whose request or response was skipped. The caller tries again.
@@ -230,28 +236,33 @@ func (in *incoming) refuse(kind recordKind, id uint64, size int) {
 	}
 }
 
-// skip reads over the rest of a frame, and returns errNoRoom unless the connection fails.
-func (in *incoming) skip(r *bufio.Reader, left int) error {
-	for left > 0 {
+// skip reads over the rest of a record, and returns errNoRoom unless the connection fails. It verifies the checksum, because a
+// refusal with a corrupt id could tell another call that it was not executed.
+func (in *incoming) skip(r *bufio.Reader, h recordHead, begun []byte) error {
+	sum := xxh3.New()
+	sum.Write(begun)
+	for left := h.size - len(begun); left > 0; left -= readStep {
 		step := min(left, readStep)
 		in.extendDeadline(r, step)
-		_, err := r.Discard(step)
+		_, err := io.CopyN(sum, r, int64(step))
 		if err != nil {
 			return err
 		}
-		left -= step
+	}
+	if h.kind != recordFrame && sum.Sum64() != h.checksum {
+		return h.mismatch()
 	}
 	return errNoRoom
 }
 
 // readInto reads a record into an empty buffer. One that is too small is replaced when it is full, or else is returned with errNoRoom.
-func (in *incoming) readInto(b []byte, r *bufio.Reader, size int, use buffer.Use) ([]byte, error) {
-	for len(b) < size {
+func (in *incoming) readInto(b []byte, r *bufio.Reader, h recordHead) ([]byte, error) {
+	for len(b) < h.size {
 		n := len(b)
 		if n == cap(b) {
-			whole := buffer.Admit(use, size, turnWait).Make()
+			whole := memoryFor(h)
 			if whole == nil {
-				return b, in.skip(r, size-n)
+				return b, in.skip(r, h, b)
 			}
 			b = append(whole[:0], b...)
 		}

@@ -103,9 +103,13 @@ func decodeRecordHead(b []byte) (recordHead, error) {
 // check compares a record with its checksum. A frame has its own, which vsr.DecodeFrame checks.
 func (h recordHead) check(body []byte) error {
 	if h.kind != recordFrame && xxh3.Hash(body) != h.checksum {
-		return fmt.Errorf("%w: kind %d of %d bytes", ErrChecksum, h.kind, h.size)
+		return h.mismatch()
 	}
 	return nil
+}
+
+func (h recordHead) mismatch() error {
+	return fmt.Errorf("%w: kind %d of %d bytes", ErrChecksum, h.kind, h.size)
 }
 
 // sumOf returns the checksum of head followed by body.

@@ -12,6 +12,7 @@ import (
 
 	"galgo/internal/config"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/buffer"
 )
 
 const asJSON = "Content-Type: application/json; charset=utf-8"
@@ -91,6 +92,30 @@ func TestSlowClientsAreEnded(t *testing.T) {
 			}, func(c *config.Config) { c.Limits.Connections = 1 })
 		})
 	}
+}
+
+// Replication may wait for the turn of such a response.
+func TestOversizeResponseMustBeReadFast(t *testing.T) {
+	buffer.SetOversize(writePiece)
+	defer buffer.SetOversize(0)
+	inRig(t, func(r *rig) {
+		ended := make(chan error, 1)
+		r.Handle(Route{Pattern: "GET /long", Serve: func(r *Request) error {
+			err := r.Bytes(200, "text/plain", make([]byte, 4*writePiece))
+			ended <- err
+			return err
+		}})
+		conn := r.pipes.dial()
+		defer conn.Close()
+		conn.Write([]byte("GET /long HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer " + r.token + "\r\n\r\n"))
+		for len(ended) == 0 {
+			io.CopyN(io.Discard, conn, writePiece/4)
+			time.Sleep(StallTime / 6)
+		}
+		if <-ended == nil {
+			t.Error("a client keeps the turn for as long as it reads a little")
+		}
+	})
 }
 
 func TestBodiesStayWithinTheBudget(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"galgo/internal/storage/cipher"
+	"galgo/internal/sys/buffer"
 )
 
 // ErrCorrupt, ErrMissing and ErrUnexplained are always wrapped in a CorruptionError, which names
@@ -22,8 +23,8 @@ var (
 	// ErrStale means that a Plan or a Scanner can no longer be read: its segments were dropped, the
 	// store was closed, or a batch in memory is corrupt. The caller makes a new one.
 	ErrStale = errors.New("segment: the read plan is stale; poll again")
-	// ErrNoMemory means that a large batch has got no room, or not its turn. It says nothing about the file, so try again.
-	ErrNoMemory = errors.New("no memory for a batch")
+	// ErrNoMemory is buffer.ErrNoMemory.
+	ErrNoMemory = buffer.ErrNoMemory
 )
 
 // CorruptionError reports which file of a group is corrupt, at which position, and what to do. It

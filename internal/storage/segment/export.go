@@ -96,7 +96,7 @@ func (x *Export) read(i int, from, offset, until uint64, anyFile bool, visit fun
 	s := &x.spans[i]
 	w := &walker{
 		seg: s.seg, file: bytes.NewReader(nil), partition: uint64(x.cfg.Partition), encryptor: x.cfg.encryptor(s.seg.generation),
-		pos: from, next: offset, end: min(s.end, until), readSize: CopyBytes, buffer: (&reusedWindow{use: buffer.Follow, wait: exportTurnWait}).take,
+		pos: from, next: offset, end: min(s.end, until), readSize: CopyBytes, buffer: (&reusedWindow{use: buffer.Export, wait: exportTurnWait}).take,
 	}
 	if w.pos < w.end {
 		f, err := x.cfg.source(byName).open(s.seg.logName)

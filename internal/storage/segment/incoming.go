@@ -183,7 +183,7 @@ func (in *Incoming) Verify(chunks [][]byte) ([]*Run, error) {
 	// Such a batch gets all its memory at once, or none. Several transfers that each grow one could not wait for each other.
 	whole := len(in.rest) + lacking
 	if cap(in.rest) < whole {
-		space := buffer.Admit(buffer.Follow, whole, 0).Make() // A wait would hold up the transfer that has the turn.
+		space := buffer.TryAdmit(buffer.Follow, whole, 0).Make() // A wait would hold up the transfer that has the turn.
 		if space == nil {
 			return nil, fmt.Errorf("%w of %d bytes", ErrNoMemory, whole)
 		}

@@ -480,7 +480,7 @@ func (p *Plan) writeIndex(s *segment, entries []indexEntry) {
 func buildIndex(s *span, log io.ReaderAt, cfg *Config) ([]indexEntry, error) {
 	w := walker{
 		seg: s.seg, file: log, partition: uint64(cfg.Partition), end: s.end, next: s.seg.base,
-		encryptor: cfg.encryptor(s.seg.generation), readSize: windowMax, buffer: reusedBuffer(),
+		encryptor: cfg.encryptor(s.seg.generation), readSize: windowMax, buffer: (&reusedWindow{use: buffer.Serve, wait: turnWait}).take,
 	}
 	var entries []indexEntry
 	for {

@@ -23,7 +23,7 @@ type salvageReader struct {
 }
 
 func (x *Scanner) salvageReader(file io.ReaderAt, at Position) *salvageReader {
-	memory := &reusedWindow{use: buffer.Follow, wait: turnWait}
+	memory := &reusedWindow{use: buffer.Serve, wait: turnWait}
 	return &salvageReader{boundaries: sync.OnceValue(x.boundaries), memory: memory, walker: walker{
 		seg: x.seg, file: file, partition: uint64(x.cfg.Partition), encryptor: x.cfg.encryptor(x.seg.generation),
 		pos: at.Pos, next: at.Offset, end: x.end, readSize: CopyBytes / 4, buffer: memory.take,

@@ -151,7 +151,8 @@ func (x *Scanner) Copy(from Position) (c Copy, corrupt *Position, err error) {
 			c.From = r.position()
 			return x.each(r, r.pos+CopyBytes, func(b []byte) {
 				if len(c.Batches) == 0 || len(c.Batches)+len(b) <= ReplyMax { // only the last batch can exceed the limit
-					c.Batches = append(buffer.Grow(c.Batches, len(b)), b...)
+					// Compaction proposes these bytes, and so waits for other nodes, which may be waiting for this one.
+					c.Batches = append(buffer.GrowFor(buffer.Lead, c.Batches, len(b)), b...)
 				}
 			})
 		}

@@ -210,7 +210,7 @@ type reusedWindow struct {
 	refused bool // a window was not admitted, and so is no later large one
 }
 
-// reusedBuffer returns a function for walker.buffer.
+// reusedBuffer returns a function for walker.buffer that takes the turns of a transfer.
 func reusedBuffer() func(n int) []byte {
 	return (&reusedWindow{use: buffer.Follow, wait: turnWait}).take
 }
