@@ -90,6 +90,7 @@ func (m *Marker) Next(low uint64) (segment.Position, bool) {
 
 // Read reads some messages from the segment that Next has returned.
 func (m *Marker) Read(from Source) error {
+	defer func() { m.record = record.Record{} }() // It refers to its batch, for whose turn the next oversize one would wait.
 	dirty := m.work.Clean < len(m.inputs) && m.reader.at.Base >= m.inputs[m.work.Clean].Base
 	return m.reader.step(from, func(stored batch.Batch, number uint32) error {
 		aborted := m.isAborted(stored)

@@ -107,7 +107,7 @@ func (r *Run) Next() (segment.Position, bool) { return r.reader.at, len(r.reader
 // Read reads some messages from the segment that Next has returned. It returns the records of the new segment that
 // they complete, which may be none.
 func (r *Run) Read(from Source) ([]batch.Batch, error) {
-	r.records = nil
+	defer func() { r.records = nil }() // The next oversize batch would wait for their turn.
 	err := r.marker.cfg.CheckSpace(r.left)
 	if err == nil {
 		err = r.reader.step(from, r.add)
