@@ -53,6 +53,8 @@ type Replication struct {
 	RecordTicks uint64
 	// OversizeAbove is that of vsr.Config.
 	OversizeAbove uint32
+	// Loaded, if set, is called when an oversize op has been read again to be applied.
+	Loaded func()
 }
 
 // IsOversize reports whether a body must not wait in memory.

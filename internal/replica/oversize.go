@@ -14,17 +14,15 @@ import (
 // turnWait is how long the read of an oversize op holds up the other reads of the log.
 const turnWait = time.Second
 
-var errNoTurn = errors.New("replica: no memory for an oversize op")
-
-// readInTurn is Log.Read that fails with errNoTurn if the op is oversize and cannot be in memory now.
+// readInTurn is Log.Read that fails with buffer.ErrNoMemory if the op is oversize and cannot be in memory now.
 func readInTurn(log *wal.Log, group vsr.GroupID, op vsr.Op) (vsr.Prepare, error) {
 	h, err := log.Header(group, op)
 	if err != nil || !buffer.IsOversize(int(h.Size)) {
 		return log.Read(group, op)
 	}
-	turn := buffer.Admit(buffer.Follow, int(h.Size), turnWait)
+	turn := buffer.TryAdmit(buffer.Follow, int(h.Size), turnWait)
 	if turn == nil {
-		return vsr.Prepare{}, errNoTurn
+		return vsr.Prepare{}, buffer.ErrNoMemory
 	}
 	p, err := log.Read(group, op)
 	turn.Bind(p.Body)
@@ -44,9 +42,12 @@ func (g *Group[R]) load(h vsr.Header) {
 		switch {
 		case g.gone || !g.Core().Loads(&h):
 		case err == nil && p.Identity == h.Identity:
+			if g.host.cfg.Loaded != nil {
+				g.host.cfg.Loaded()
+			}
 			g.Core().Loaded(&p)
 			g.Touch()
-		case errors.Is(err, errNoTurn) || g.Core().Transferring(): // An installation restarts the log before the core knows.
+		case errors.Is(err, buffer.ErrNoMemory) || g.Core().Transferring(): // An installation restarts the log before the core knows.
 			g.host.retries.Add(func() { g.load(h) })
 		default:
 			g.haltAt(&h, &p, err)

@@ -5,6 +5,7 @@ import (
 
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/wal"
+	"galgo/internal/sys/buffer"
 	"galgo/internal/vsr"
 )
 
@@ -23,13 +24,15 @@ func (g *Group[R]) read(r vsr.Read) {
 		found, err = readFor(g.log, g.id, r, g.host.cfg.OversizeAbove > 0)
 		return err
 	}, func(err error) {
-		if errors.Is(err, errNoTurn) { // The peer asks the next replica, and this one again later.
-			err = nil
-		}
-		if err != nil && (g.bodyRemoved == nil || !g.bodyRemoved(r.Op, err)) {
+		noTurn := errors.Is(err, buffer.ErrNoMemory)
+		if err != nil && !noTurn && (g.bodyRemoved == nil || !g.bodyRemoved(r.Op, err)) {
 			g.host.cfg.Note("cannot read an op that a peer has requested; the peer must get the op from another replica: check this node's disk", "group", g.id, "op", r.Op, "err", err)
 		}
 		if g.gone {
+			return
+		}
+		if noTurn {
+			g.Core().EndRead(r)
 			return
 		}
 		if len(found) == 1 {

@@ -6,6 +6,7 @@ import (
 
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk"
+	"galgo/internal/sys/buffer"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -201,6 +202,9 @@ func (c *Transfer) read(t vsr.Transfer) {
 }
 
 func (c *Transfer) readFailed(o vsr.Offer, p Parts, err error) {
+	if errors.Is(err, buffer.ErrNoMemory) { // The files are intact, and the peer asks again.
+		return
+	}
 	if !errors.Is(err, disk.ErrNotExist) { // a missing file usually means a purge since the offer
 		c.host.cfg.Note("cannot read a checkpoint that a peer has requested; the peer repeats its request: check this node's disk if the error persists", "group", c.staging.name, "op", o.Op, "err", err)
 	}

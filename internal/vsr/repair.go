@@ -473,14 +473,21 @@ func (c *Core) read(r Read) {
 	c.out.Read = append(c.out.Read, r)
 }
 
-// Fetched completes a Read; the host calls it once for each. found is the prepare or, if Low > 0,
+// EndRead completes a Read without a response, so the peer repeats its request. It is for an op that the log has, but that cannot
+// be read now. A "gone" would have the peer fetch a checkpoint.
+func (c *Core) EndRead(r Read) {
+	c.reads--
+	c.reading = slices.DeleteFunc(c.reading, func(o Read) bool { return o == r })
+	if len(c.reading) == 0 {
+		c.reading = nil // an idle group must not keep the memory
+	}
+}
+
+// Fetched completes a Read; the host calls it or EndRead once for each. found is the prepare or, if Low > 0,
 // the prepares Low..Op in order. Their bodies may then be nil, and the lowest ops may be missing.
 // found is empty if the log does not have the requested op.
 func (c *Core) Fetched(r Read, found []*Prepare) {
-	c.reads--
-	if c.reading = slices.DeleteFunc(c.reading, func(o Read) bool { return o == r }); len(c.reading) == 0 {
-		c.reading = nil // an idle group must not keep the memory
-	}
+	c.EndRead(r)
 	n := len(found)
 	if n == 0 || found[n-1].Identity != r.Identity || found[n-1].Op != r.Op {
 		c.sendGone(r.To, r.Op, r.Identity)

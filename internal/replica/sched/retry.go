@@ -21,6 +21,15 @@ type pendingRetry struct {
 // Add schedules f.
 func (l *RetryQueue) Add(f func()) { l.waiting = append(l.waiting, pendingRetry{retryPauseTicks, f}) }
 
+// AddAfter schedules f after n delays.
+func (l *RetryQueue) AddAfter(n int, f func()) {
+	if n == 0 {
+		f()
+		return
+	}
+	l.Add(func() { l.AddAfter(n-1, f) })
+}
+
 // Tick runs the functions whose delay has passed.
 func (l *RetryQueue) Tick() {
 	for i := range l.waiting {

@@ -320,7 +320,7 @@ func (fr *fetcher) diskFailed(f *fetch, err error) {
 		fr.note("cannot store a checkpoint from a peer; retrying: "+advice, "group", g.spec.ID, "attempt", c.failures, "err", err)
 	}
 	until := fr.host.Now() + vsr.DeclinedTimeouts*uint64(fr.cfg.Timing.Repair())
-	fr.afterRetries(min(c.failures, 4), func() { fr.awaitSpace(until, f.giveUp) })
+	fr.host.Retries().AddAfter(min(c.failures, 4), func() { fr.awaitSpace(until, f.giveUp) })
 }
 
 // awaitSpace calls f when the disk is not full, or at a tick. The next offer may let this replica remove segments.
@@ -330,14 +330,6 @@ func (fr *fetcher) awaitSpace(until uint64, f func()) {
 		return
 	}
 	fr.host.Retries().Add(func() { fr.awaitSpace(until, f) })
-}
-
-func (fr *fetcher) afterRetries(n int, f func()) {
-	if n == 0 {
-		f()
-		return
-	}
-	fr.host.Retries().Add(func() { fr.afterRetries(n-1, f) })
 }
 
 // complete hands a fetch whose segments are all staged to the VSR core, which has it installed.

@@ -17,6 +17,9 @@ const (
 // fileCost is the fixed cost of opening a file, counted in bytes of scrub budget.
 const fileCost = 16 << 10
 
+// noMemoryPauses is the number of retry delays after a batch has got no turn. Each attempt holds up the range requests of peers.
+const noMemoryPauses = 20
+
 // cursor is the position of a scan within the segments of a group.
 type cursor struct {
 	segment.Position
@@ -31,6 +34,7 @@ func (g *dataGroup) firstCursor() cursor {
 // finds to the repairer.
 type rangeChecker struct {
 	exec     sched.Executor
+	retries  *sched.RetryQueue
 	peers    *rangeClient
 	repairer *repairer
 }
@@ -54,8 +58,11 @@ func (rk *rangeChecker) checkNext(g *dataGroup, c *cursor, size uint64, done fun
 		return err
 	}, func(err error) {
 		switch {
-		case errors.Is(err, partition.ErrStale) || errors.Is(err, partition.ErrNoMemory) || g.machine != machine:
+		case errors.Is(err, partition.ErrStale) || g.machine != machine:
 			done(0)
+			return
+		case errors.Is(err, partition.ErrNoMemory):
+			rk.retries.AddAfter(noMemoryPauses, func() { done(0) })
 			return
 		case err != nil:
 			rk.suspectRest(g, at, x.End())

@@ -109,7 +109,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d.peers = &rangeClient{network: cfg.Network, self: cfg.Node, boot: cfg.Boot, timeout: rangeTimeout(cfg.Timing)}
 	d.repairer = &repairer{env: e, ckpt: d.ckpt, peers: d.peers, inCluster: cfg.InCluster(), background: cfg.Background}
 	d.Cutter = &Cutter{env: e, repairer: d.repairer}
-	checker := &rangeChecker{exec: e.exec, peers: d.peers, repairer: d.repairer}
+	checker := &rangeChecker{exec: e.exec, retries: host.Retries(), peers: d.peers, repairer: d.repairer}
 	d.fullScanner = &fullScanner{checker: checker, ckpt: d.ckpt}
 	d.scrub = &scrubber{env: e, checker: checker, repairer: d.repairer, disk: cfg.Disk, shard: cfg.Shard, share: sched.Share{Budget: cfg.Background}}
 	d.offers = &offers{cfg: cfg, ckpt: d.ckpt, fullScanner: d.fullScanner}
@@ -272,10 +272,10 @@ func (d *Shard) Tick() {
 	d.segments.tick()
 	d.retention.tick()
 	d.cleaner.tick()
+	d.host.Retries().Tick()
 	if !d.cfg.InCluster() {
 		return
 	}
-	d.host.Retries().Tick()
 	d.peers.tick()
 	d.repairer.tick()
 	d.fetcher.tick()
