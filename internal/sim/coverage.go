@@ -46,6 +46,7 @@ type Coverage struct {
 	Forgotten                                                           int // lost ops of topics with durability memory
 	Traps, Dances, Echoes                                               int // triggers fired; scenarios completed; replayed responses
 	ViewChanges, Repairs, Transfers                                     int
+	Loads                                                               int // oversize ops that were read again after their commit
 	CaughtUpUnderLoad                                                   int // see transferCheck
 	Cuts                                                                int // log truncations
 	Truncations                                                         int // see vsr.Core.Nacked

@@ -49,6 +49,7 @@ var aims = []aim{
 	{"^Queue", "queues", 0, nil},
 	{"^Ambushes/overwrite", "fork,ambush,cut,partition", 3, func(p *plan) bool { return p.config.Partition.WriteOnceFrom == 1 }},
 	{"^Ambushes/", "fork,ambush,cut,partition,checkpoint", 3, nil},
+	{"^Loads", "none", 3, func(p *plan) bool { return p.small != 0 }},
 	{"^Deeds/slow-disk", "slow-disk", 3, nil},
 	{"^Failover", "failover", 3, nil},
 	{"Rotten$|^HolesFilled", "holes,stop,decay", 3, nil},
