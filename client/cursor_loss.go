@@ -21,6 +21,8 @@ type lossWatch struct {
 	readIn      uint64 // the incarnation of the last batch, and so of the offsets to commit
 	next        uint64 // the offset after the last batch; before the first, the end of the partition
 	lostBelow   uint64 // where the last reported loss has ended, until a poll has messages again
+	// last is the last message that was read. A member forgets its bookmark whenever the stored offset serves as well.
+	last bookmark.Bookmark
 	// again replaces a poll from the stored offset while that is past messages which the caller has not got.
 	again galgo.PollingStrategy
 }
@@ -43,6 +45,7 @@ func (p *cursor) beginWatch(ctx context.Context) error {
 func (w *lossWatch) passOn(b *Batch) {
 	if b.Len() > 0 {
 		w.readIn, w.next, w.lostBelow, w.again = w.incarnation, b.LastOffset()+1, 0, galgo.PollingStrategy{}
+		w.last = bookmark.At(b.last)
 	}
 }
 
@@ -61,21 +64,25 @@ func (p *cursor) follow(ctx context.Context) (bookmark.Verdict, error) {
 	if l.Lost == wire.PurgedUnknown { // As in a Reader, a partition that has never had a message is not reported.
 		lost.Count, unread = 0, w.next > 0
 	}
-	if l.Lost == wire.PurgedUnknown && p.bookmark.Covers(0) { // A restore may have brought the same messages back.
-		v, err := p.bookmark.Check(p.peek(ctx))
-		if v == bookmark.Same {
-			w.incarnation, w.readIn, w.isOutdated = l.Incarnation, l.Incarnation, false
-		}
-		if v != bookmark.Recreated {
-			return v, err
-		}
+	v := bookmark.Recreated
+	if l.End > 0 && w.last.Covers(0) { // A restore may have brought the same messages back.
+		v, err = w.last.Check(p.peek(ctx))
+	}
+	switch {
+	case v == bookmark.Same:
+		w.incarnation, w.readIn, w.isOutdated = l.Incarnation, l.Incarnation, false
+		return v, nil
+	case v == bookmark.Unsure:
+		return v, err
+	case l.Lost != wire.PurgedUnknown:
+		v = bookmark.Recreated
 	}
 	*w = lossWatch{begun: true, incarnation: l.Incarnation, readIn: w.readIn}
 	p.stored, p.unchecked = false, false // The server has refused the commits of the old incarnation.
 	if unread {
-		return bookmark.Recreated, lost
+		return v, lost
 	}
-	return bookmark.Recreated, nil
+	return v, nil
 }
 
 // checkJump returns a *LostError if a batch begins later than expected because messages were deleted. Compaction and aborted

@@ -233,7 +233,7 @@ func (k *GroupConsumer) join(ctx context.Context) error {
 	}
 	for _, p := range k.positions { // A topic that was created again has ended the membership too, and that may be a loss.
 		w := p.watch
-		*p = partitionState{cursor: cursor{client: k.client, request: p.request, watch: lossWatch{begun: w.begun, incarnation: w.incarnation, next: w.next}}}
+		*p = partitionState{cursor: cursor{client: k.client, request: p.request, watch: lossWatch{begun: w.begun, incarnation: w.incarnation, next: w.next, last: w.last}}}
 	}
 	return nil
 }
