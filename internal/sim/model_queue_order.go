@@ -37,7 +37,8 @@ func (c *queueCheck) noteCreations(view *metadata.View) {
 // keyOf returns the key that a queue must note for a message of a batch. One without a key that is older than the queue counts as
 // having a hidden one, unless it is a record of Kafka's.
 func (c *queueChange) keyOf(at *storedSend, i int) uint64 {
-	key, isRecord := at.send.key(i), at.send.compress && at.send.sequence != nil
+	isMirrored := at.send.client == nil
+	key, isRecord := at.send.key(i), isMirrored || at.send.compress && at.send.sequence != nil
 	switch {
 	case c.q.order == queue.Unordered:
 		return 0
