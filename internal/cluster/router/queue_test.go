@@ -478,6 +478,7 @@ func TestWhoGivesUpIsNotOvertaken(t *testing.T) {
 				send()
 			}
 		}
+		synctest.Wait() // A timer has appended, and the passing of time alone orders nothing.
 		if len(over) != 2 || over[0] != over[1] {
 			t.Errorf("given up after %v", over)
 		}
