@@ -66,7 +66,13 @@ func beginWith(t *testing.T, o Options, d *memdisk.Disk) *running {
 	p := &running{disk: d, stop: stop, ready: make(chan struct{}), ended: make(chan error, 1)}
 	o.Disk, o.Version, o.Ready = d, "1.0.0", func(n *Node) { p.node = n; close(p.ready) }
 	o.PasswordCost = auth.CheapParams()
-	go func() { p.ended <- Run(ctx, o) }()
+	go func() {
+		err := Run(ctx, o)
+		if err != nil {
+			t.Log("a node has ended:", err)
+		}
+		p.ended <- err
+	}()
 	t.Cleanup(func() {
 		stop()
 		<-p.ended
