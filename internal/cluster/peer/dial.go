@@ -200,8 +200,9 @@ func (o *outgoing) connect(ctx context.Context) (_ net.Conn, process uint64, err
 		return nil, 0, err
 	}
 	defer stop()
+	_, asked := l.state()
 	v, err := l.dialerHandshake(conn, o.link.id, o.channel)
-	if own, phase := l.state(); v.boot > own || phase != Joined && v.boot > 0 || errors.Is(err, ErrOutdatedDisk) {
+	if l.isOfAnotherProcess(v.boot, asked) || errors.Is(err, ErrOutdatedDisk) {
 		l.handler.NewerBootSeen(v.boot, err)
 	}
 	if err != nil {
@@ -213,6 +214,19 @@ func (o *outgoing) connect(ctx context.Context) (_ net.Conn, process uint64, err
 	o.version = v.version
 	o.link.accepted(o.channel)
 	return v.conn, v.own, nil
+}
+
+// isOfAnotherProcess judges the number in a peer's verdict on a hello from some phase. To a node that had not joined, the peer tells
+// generations too. Those may be this process's own, if it has joined during the handshake.
+func (l *Links) isOfAnotherProcess(seen uint64, asked Phase) bool {
+	own, phase := l.state()
+	switch {
+	case phase != Joined:
+		return seen > 0
+	case asked != Joined:
+		return seen > max(own, l.generation.Load())
+	}
+	return seen > own
 }
 
 // serve writes queued entries until the connection fails or ctx ends, and then closes the

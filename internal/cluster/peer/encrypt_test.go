@@ -100,6 +100,28 @@ func TestRevertedProcess(t *testing.T) {
 	}
 }
 
+// Another connection can tell the peer a generation before it answers the hello that the node has sent while it was starting.
+func TestNodeThatJoinsDuringAHandshakeKnowsItsOwnGeneration(t *testing.T) {
+	a, b := mustNew(t, options(0, "a:1", "b:1")), mustNew(t, options(1, "a:1", "b:1"))
+	const starting = Joined - 1
+	a.SetDisk(DiskID{1})
+	a.SetState(90, 0, starting)
+	b.peers[0].seen.Note(DiskID{1}, 100, 101)
+	told, _, _ := shakeOver(t, a, b, Control, nil)
+	if told != 101 || !a.isOfAnotherProcess(told, starting) {
+		t.Errorf("a starting node is told %d, and must begin above 101", told)
+	}
+	a.SetState(100, 0, Joined)
+	a.SetGeneration(100)
+	if !a.isOfAnotherProcess(told, starting) {
+		t.Error("a generation that the node has never had counts as its own")
+	}
+	a.SetGeneration(101)
+	if a.isOfAnotherProcess(told, starting) || !a.isOfAnotherProcess(told, Joined) {
+		t.Error("want its own generation in the verdict on a starting node, and a higher boot number in any other")
+	}
+}
+
 func TestStartingNodeGivesNoAdviceToEmptyADisk(t *testing.T) {
 	starting := mustNew(t, options(0, "a:1"))
 	starting.SetDisk(DiskID{1})
