@@ -253,6 +253,30 @@ func TestDenialsFollowWithoutOtherACLs(t *testing.T) {
 	}
 }
 
+func TestADenialKeepsTheFormThatTheMirrorHasClaimed(t *testing.T) {
+	r := newRig(t)
+	follow := func(text, want string) {
+		t.Helper()
+		_, err := r.Follow(t.Context(), r.mirror, adminapi.MirrorSettings{Whole: true}, adminapi.MirrorCredentials{}, listed{text: text}, false)
+		if err != nil || r.stored() != want {
+			t.Fatalf("after %q there are %q, want %q: %v", text, r.stored(), want, err)
+		}
+	}
+	pattern := entryOf(parse("ann-shop.")) // Another node has taken the cluster for a standby, and is about to add it.
+	r.node.ChangeMirror(t, r.mirror.ID, mirrors.ClaimACLs{Sums: []mirrors.ACLSum{pattern.Sum()}})
+	r.node.AddTopic(t, 1, 0)
+	put, _, err := r.node.View().PlanMirroredTopic(r.mirror.ID, metadata.SourceTopic{Name: "shop.copy", Firsts: []uint64{0}}, metadata.Defaults{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.node.ChangeMirror(t, r.mirror.ID, put)
+	follow("ann-shop. bob-shop.", "ann-shop. bob-shop.copy")
+
+	r.node.AsRoot(t, schema.OperationDeleteTopic, schema.TopicRequest{Stream: galgo.NamedID("shop"), Topic: galgo.NamedID("copy")})
+	follow("ann-shop. bob-shop.", "ann-shop. bob-shop.copy")
+	follow("", "")
+}
+
 func TestTheDenialOfAUserGoesOnlyIfTheSameUserHasLostIt(t *testing.T) {
 	r := newRig(t)
 	galgoMirror := *r.mirror
