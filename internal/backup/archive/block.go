@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/zeebo/xxh3"
 
@@ -61,7 +62,8 @@ func (c blockCodec) append(object, content []byte) []byte {
 	return object
 }
 
-// split returns the contents of the blocks in b, which starts at a position of the object. They may share memory with b.
+// split returns the contents of the blocks in b, which starts at a position of the object. They share memory with b,
+// because it decrypts in place.
 func (c blockCodec) split(b []byte, position uint64) (contents [][]byte, err error) {
 	for len(b) > 0 {
 		if len(b) < blockLengthSize || uint64(le.Uint32(b)) > uint64(len(b)-blockLengthSize) {
@@ -79,8 +81,9 @@ func (c blockCodec) split(b []byte, position uint64) (contents [][]byte, err err
 
 func (c blockCodec) open(stored, place []byte) (content []byte, ok bool) {
 	if c.key != nil {
-		content, err := c.key.Decrypt(nil, stored, place)
-		return content, err == nil
+		head := min(len(stored), cipher.HeadSize)
+		content, err := c.key.Decrypt(stored[head:head], stored, place)
+		return slices.Clip(content), err == nil
 	}
 	n := len(stored) - blockSumSize
 	if n < 0 {

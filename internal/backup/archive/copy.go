@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -162,7 +163,13 @@ func (s *Series) copyUpload(ctx context.Context, segment *partition.SegmentInfo,
 }
 
 func (s *Series) copyObject(ctx context.Context, codec blockCodec, limit int64, target *Series) error {
-	object, _, err := s.readObject(ctx, codec, limit)
+	object, err := s.getObject(ctx, codec.name, limit, func(object []byte) error {
+		if s.Encrypted() {
+			object = bytes.Clone(object)
+		}
+		_, err := codec.split(object, 0)
+		return err
+	})
 	if err != nil {
 		return err
 	}

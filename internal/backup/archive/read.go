@@ -3,14 +3,16 @@ package archive
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"galgo/internal/message/batch"
+	"galgo/internal/sys/buffer"
 )
 
 // ReadIndex reads an index. See Manifest.IndexObject.
 func (s *Series) ReadIndex(ctx context.Context, o Object) (*Index, error) {
 	codec := s.blocks(Indexes, o)
-	_, contents, err := s.readObject(ctx, codec, indexMax)
+	contents, err := s.readObject(ctx, codec, indexMax)
 	if err != nil {
 		return nil, err
 	}
@@ -31,23 +33,50 @@ func (s *Series) ReadIndex(ctx context.Context, o Object) (*Index, error) {
 	return x, nil
 }
 
-// readObject returns a whole object, and the contents of its blocks.
-func (s *Series) readObject(ctx context.Context, codec blockCodec, limit int64) (object []byte, contents [][]byte, err error) {
-	err = rereading(func() error {
-		if object, err = s.store.Get(ctx, codec.name, limit); err != nil {
-			return err
-		}
-		if contents, err = codec.split(object, 0); err == nil && len(contents) == 0 {
-			return fmt.Errorf("%w: it is empty", ErrCorrupt)
-		}
+// readObject returns the contents of the blocks of a whole object.
+func (s *Series) readObject(ctx context.Context, codec blockCodec, limit int64) (contents [][]byte, err error) {
+	_, err = s.getObject(ctx, codec.name, limit, func(object []byte) (err error) {
+		contents, err = codec.split(object, 0)
 		return err
 	})
-	return object, contents, named(codec.name, err)
+	return contents, err
+}
+
+// getObject returns an object once it has passed verify.
+func (s *Series) getObject(ctx context.Context, name string, limit int64, verify func([]byte) error) (object []byte, err error) {
+	err = rereading(func() error {
+		object, err = s.store.Get(ctx, name, limit)
+		switch {
+		case err != nil:
+			return err
+		case len(object) == 0:
+			return fmt.Errorf("%w: it is empty", ErrCorrupt)
+		}
+		return verify(object)
+	})
+	return object, named(name, err)
+}
+
+// turnWait is how long a read waits for memory, before it fails with buffer.ErrNoMemory.
+const turnWait = 5 * time.Second
+
+// admit returns the turn for a read of batches. It is one of buffer.Lead, because a restore keeps them until other nodes have them.
+func admit(size uint64) (*buffer.Turn, error) {
+	turn := buffer.Admit(buffer.Lead, int(size), turnWait)
+	if turn == nil {
+		return nil, buffer.NoMemory(int(size))
+	}
+	return turn, nil
 }
 
 // ReadPack verifies the blocks of a pack with one request.
 func (s *Series) ReadPack(ctx context.Context, p Pack) error {
-	_, _, err := s.readObject(ctx, s.blocks(Packs, p.Object), packMax)
+	turn, err := admit(p.Size)
+	if err != nil {
+		return err
+	}
+	defer turn.Bind(nil) // The next turn still needs the room that the garbage takes.
+	_, err = s.readObject(ctx, s.blocks(Packs, p.Object), packMax)
 	return err
 }
 
@@ -55,7 +84,11 @@ func (s *Series) ReadPack(ctx context.Context, p Pack) error {
 // larger batch alone. Blocks and batches have been verified, and the caller owns the memory.
 func (s *Series) ReadExtent(ctx context.Context, p *Partition, e *Extent) (blocks [][]byte, err error) {
 	codec := s.blocks(Packs, e.Pack.Object)
-	b := make([]byte, e.Length)
+	turn, err := admit(e.Length)
+	if err != nil {
+		return nil, err
+	}
+	b := turn.Make()
 	err = rereading(func() error {
 		if err = s.store.ReadAt(ctx, codec.name, int64(e.Position), b); err == nil {
 			blocks, err = codec.split(b, e.Position)

@@ -7,6 +7,7 @@ import (
 
 	"galgo/internal/partition"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/buffer"
 )
 
 // suspectSuffix names the empty object that marks a pack or an upload as suspect. A listing shows no changed byte, so this is how a
@@ -106,6 +107,9 @@ func (s *Series) confirmProblem(ctx context.Context, read func() error) (problem
 	for range 2 {
 		if problem = read(); problem == nil || errors.Is(problem, ErrCorrupt) {
 			break
+		}
+		if errors.Is(problem, buffer.ErrNoMemory) {
+			return nil, problem
 		}
 		if err := s.CheckMarker(ctx); err != nil {
 			return nil, err

@@ -12,6 +12,7 @@ import (
 
 	"galgo/internal/partition"
 	"galgo/internal/storage/cipher"
+	"galgo/internal/sys/buffer"
 )
 
 // uploadsDir has a directory for each group. The objects of an upload in it are <stem>.map and <stem>.<piece>, and the stem
@@ -65,7 +66,7 @@ func (s *Series) WriteMap(ctx context.Context, u partition.Upload, m *Map) error
 // ReadMap returns the map of an upload, which it has verified against the upload's sum.
 func (s *Series) ReadMap(ctx context.Context, u partition.Upload) (*Map, error) {
 	codec := s.mapObject(u)
-	_, contents, err := s.readObject(ctx, codec, mapMax)
+	contents, err := s.readObject(ctx, codec, mapMax)
 	if err != nil {
 		return nil, err
 	}
@@ -99,10 +100,10 @@ func (k Block) describes(batches []byte) bool {
 }
 
 // ReadBlocks returns the batches of the blocks from..to-1, which must be of one piece, with one request. It has verified them
-// against the map. They may share memory with buffer, which it uses if that has room for StoredBytes.
-func (s *Series) ReadBlocks(ctx context.Context, u partition.Upload, m *Map, from, to int, buffer []byte) ([][]byte, error) {
+// against the map. They share memory with into, if that has room for StoredBytes.
+func (s *Series) ReadBlocks(ctx context.Context, u partition.Upload, m *Map, from, to int, into []byte) ([][]byte, error) {
 	length := int(s.StoredBytes(m, from, to))
-	return s.ReadBlocksInto(ctx, u, m, from, to, slices.Grow(buffer[:0], length)[:length])
+	return s.ReadBlocksInto(ctx, u, m, from, to, buffer.Grow(into[:0], length)[:length])
 }
 
 // ReadBlocksInto is ReadBlocks with buffers that each have the exact StoredBytes of the next one or more blocks.

@@ -61,5 +61,9 @@ func (s *Series) ReadUpload(ctx context.Context, segment *partition.SegmentInfo)
 
 func (k *Piece) blocks(ctx context.Context) ([][]byte, error) {
 	from, to := k.m.Piece(k.n)
-	return k.series.ReadBlocks(ctx, k.upload, k.m, from, to, nil)
+	turn, err := admit(k.Length)
+	if err != nil {
+		return nil, err
+	}
+	return k.series.ReadBlocks(ctx, k.upload, k.m, from, to, turn.Make())
 }

@@ -28,6 +28,7 @@ type coldState struct {
 	trying     bool // a caller has taken over the waiting
 	cachedOnly bool // see TryCached
 	putOff     bool // The last poll has failed for lack of cold messages.
+	commits    bool // see promptSource
 	missed     Loads
 	pause      time.Duration
 	worker     *worker // during a job of Overlap
@@ -63,9 +64,16 @@ func (s cachedSource) Block(q partition.ColdQuery) (partition.ColdBlock, error) 
 	return s.ColdSource.Block(q)
 }
 
+// promptSource can refuse the batches for which it would wait. A poll that commits must not wait for them; see ColdDeadline.
+type promptSource interface{ WithoutWaits() partition.ColdSource }
+
 func (c *coldState) sourceOf(all partition.ColdSource) partition.ColdSource {
-	if c.cachedOnly && all != nil {
+	prompt, ok := all.(promptSource)
+	switch {
+	case c.cachedOnly && all != nil:
 		return cachedSource{all}
+	case c.commits && ok:
+		return prompt.WithoutWaits()
 	}
 	return all
 }

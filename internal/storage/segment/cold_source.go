@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// ColdSource has the blocks of uploaded segments. It is safe for concurrent use, and no method waits for the object store.
+// ColdSource has the blocks of uploaded segments. It is safe for concurrent use, and waits for the object store only
+// for an oversize batch.
 type ColdSource interface {
-	// Block returns a block that is verified against its map. The error is a *Pending, or else means that an object is
-	// missing or corrupt.
+	// Block returns a block that is verified against its map. The error is a *Pending, wraps ErrNoMemory, or else means
+	// that an object is missing or corrupt.
 	Block(ColdQuery) (ColdBlock, error)
 	// Advance says that a reader has finished a block, and continues at an offset. ahead begins with the segment of the block.
 	Advance(finished ColdBlock, next uint64, ahead []ColdSegment)
@@ -31,7 +32,8 @@ type ColdQuery struct {
 	Optional bool
 }
 
-// ColdBlock holds whole batches, which must not be changed, and are valid until Pin is released.
+// ColdBlock holds whole batches, which must not be changed, and are valid until Pin is released. An oversize batch is alone in its
+// block, has a turn, and belongs to the reader.
 type ColdBlock struct {
 	Batches     []byte
 	Position    uint64 // in the segment

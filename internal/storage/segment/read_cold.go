@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"galgo/internal/message/batch"
+	"galgo/internal/sys/buffer"
 )
 
 // A plan names cold segments beyond its spans, for the read-ahead, until it has so many or their size is so large.
@@ -38,6 +39,9 @@ func (p *Plan) loadRest(s *span, offset uint64, r *Reply) {
 	for end := min(offset+min(uint64(p.count-r.Count), fitting), of.Next); offset < end; offset += of.Upload.Layout.BlockSize()/2/size + 1 {
 		if b, err := p.Cold.Block(ColdQuery{ColdSegment: of, Offset: offset}); err == nil {
 			b.Pin.Release()
+			if buffer.IsOversize(len(b.Batches)) { // It is not kept, so each further query would load it again.
+				return
+			}
 		}
 	}
 }
@@ -108,7 +112,7 @@ func (p *Plan) readCold(s *span, r *Reply) (full bool, err error) {
 		finished, optional := false, !p.needsNextBlock(r)
 		if err = p.takeBlock(s, step.offset, step.time, optional); err == nil {
 			full, finished, err = p.readBlock(s, r)
-		} else if p.cold.whole {
+		} else if p.cold.whole && !errors.Is(err, ErrNoMemory) {
 			p.loadRest(s, step.offset, r)
 		}
 		if err != nil && r.Count > 0 && (optional || !p.cold.whole) {
@@ -135,7 +139,7 @@ func (p *Plan) takeBlock(s *span, offset, time uint64, optional bool) (err error
 	p.cold.release()
 	p.cold.block, err = p.Cold.Block(ColdQuery{p.cold.segments[s.cold-1], offset, time, optional})
 	p.cold.taken, p.cold.room = p.cold.taken+len(p.cold.block.Batches), max(p.cold.room, p.cold.block.Room)
-	if _, pending := errors.AsType[*Pending](err); err == nil || pending {
+	if _, pending := errors.AsType[*Pending](err); err == nil || pending || errors.Is(err, ErrNoMemory) {
 		return err
 	}
 	return p.unreadable(s, err)
@@ -174,17 +178,22 @@ func (p *Plan) readBlock(s *span, r *Reply) (full, finished bool, _ error) {
 		if at, offset = at+len(b), head.end(); !p.wants(&head) || p.hidden.Has(head.base) && !b.IsBlock() {
 			continue
 		}
-		if len(window) < len(b) {
-			window = r.window(max(len(b), min(len(rest), p.window(s), max(p.bytes-r.Bytes, windowMin))))
+		if buffer.IsOversize(len(b)) {
+			r.own(b, nil)
+		} else {
+			if len(window) < len(b) {
+				window = r.window(max(len(b), min(len(rest), p.window(s), max(p.bytes-r.Bytes, windowMin))))
+			}
+			n := copy(window, b)
+			b, window = window[:n:n], window[n:]
 		}
-		n := copy(window, b)
-		b, window = window[:n:n], window[n:]
 		if err := b.ValidateStored(); err != nil {
 			return false, false, p.unreadable(s, err)
 		}
 		if full, err = r.add(p, b, &head); err != nil {
 			return false, false, err
 		}
+		full = full || r.hasTurn(b)
 	}
 	return full, !full || r.Last+1 == block.Next, nil
 }
@@ -222,7 +231,11 @@ func (p *Plan) stepBackCold(s *span, search backSearch) (from, start uint64, n i
 		if err != nil {
 			return 0, 0, 0, p.unreadable(s, err)
 		}
-		if offsets, err = p.appendOffsets(offsets, slices.Clone(b)); err != nil { // The pool may keep what it decompresses.
+		if !buffer.IsOversize(len(b)) {
+			b = slices.Clone(b) // The pool may keep what it decompresses.
+		}
+		offsets, err = p.appendOffsets(offsets, b)
+		if err != nil {
 			return 0, 0, 0, err
 		}
 		rest, offset = rest[len(b):], head.end()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"galgo/internal/storage/disk"
@@ -86,7 +87,11 @@ func (r *Recall) Write(batches []byte) error {
 	case uint64(len(r.in.rest)+len(batches)) > r.in.Left():
 		return r.note(fmt.Errorf("the upload has more than the %d bytes of the segment", r.in.want.Size))
 	}
-	runs, err := r.in.Verify([][]byte{batches})
+	if len(r.in.rest) == 0 { // A small node has no room for a copy of an oversize batch.
+		r.in.rest, batches = slices.Clip(batches), nil
+	}
+	runs, err := r.in.verify([][]byte{batches})
+	r.in.rest = append([]byte(nil), r.in.rest...)
 	for i := 0; err == nil && i < len(runs); i++ {
 		err = r.in.write(runs[i])
 	}

@@ -2,6 +2,7 @@ package buffer
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -11,6 +12,17 @@ import (
 
 // ErrNoMemory means that a large batch has got no room, or not its turn. It says nothing about the file, so try again.
 var ErrNoMemory = errors.New("no memory for a batch")
+
+// NoMemory returns ErrNoMemory with a size, and what to do.
+func NoMemory(size int) error {
+	return fmt.Errorf("%w of %d bytes; if that lasts, give the node %d MiB of memory", ErrNoMemory, size, MebibytesFor(size))
+}
+
+// MebibytesFor returns the memory of a node that takes batches of a size from its own clients, or else of the largest size.
+func MebibytesFor(size int) int {
+	const batchFraction, batchMax = 16, 64 << 20
+	return (min(size, batchMax)*batchFraction + 1<<20 - 1) >> 20
+}
 
 var oversize atomic.Int64
 

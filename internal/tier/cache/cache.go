@@ -2,7 +2,7 @@
 //
 // No call waits for the store. A reader that misses gets a partition.Pending, and asks again later, possibly in another
 // request or through another node. So the cache knows no readers: it starts loads in the order in which they were asked for,
-// keeps what it has loaded until somebody comes for it, and recognizes a replay by its offsets.
+// keeps what it has loaded until somebody comes for it, and recognizes a replay by its offsets. oversize.go has the one exception.
 package cache
 
 import (
@@ -74,7 +74,7 @@ type Cache struct {
 
 	failure                error
 	failingSince, failedAt time.Time
-	warnedAt               time.Time
+	warnedAt, refusedAt    time.Time
 }
 
 // New returns an empty cache. It makes no request.
@@ -107,34 +107,51 @@ func (c *Cache) Peak() int64 { return min(c.peak.Load(), c.o.Bytes) }
 func (c *Cache) Notes() *partition.ColdNotes { return &c.notes }
 
 // Block implements partition.ColdSource.
-func (c *Cache) Block(q partition.ColdQuery) (none partition.ColdBlock, _ error) {
+func (c *Cache) Block(q partition.ColdQuery) (partition.ColdBlock, error) {
+	b, own, err := c.find(q)
+	if own != nil {
+		b.Batches, err = own.runForReader()
+	}
+	if err != nil {
+		return partition.ColdBlock{}, err
+	}
+	return b, nil
+}
+
+// find is Block, but returns an oversize block without its batches, and the load for them.
+func (c *Cache) find(q partition.ColdQuery) (none partition.ColdBlock, own *load, _ error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.o.Catalog == nil {
 		c.noteFailure(errNoStore)
-		return none, &partition.Pending{Cause: errNoStore}
+		return none, nil, &partition.Pending{Cause: errNoStore}
 	}
 	defer c.startQueued()
 	m := c.mapEntry(q.ColdSegment)
 	returned := m.reservation != nil
 	if err := c.take(m, q.Optional); err != nil {
-		return none, err
+		return none, nil, err
 	}
 	defer m.unpin()
 	blocks := m.blocks.Blocks
 	i := sort.Search(len(blocks), func(i int) bool { return blocks[i].Next > q.Offset && blocks[i].Last.Time >= q.Time })
 	if i == len(blocks) {
-		return none, fmt.Errorf("its map ends before offset %d or time %d", q.Offset, q.Time)
+		return none, nil, fmt.Errorf("its map ends before offset %d or time %d", q.Offset, q.Time)
 	}
 	e := c.blockEntry(m, i)
+	b := partition.ColdBlock{Position: blocks[i].Position, First: blocks[i].First, Next: blocks[i].Next, Pin: e, Room: int(c.blocks.size / 3)}
+	if e.isOversize() && !q.Optional {
+		return b, c.loadForReader(e), nil
+	}
 	if err := c.take(e, q.Optional); err != nil {
 		if returned && e.state == loading { // Who has come back for the map will come back for the block, and need both.
 			e.asked++
 		}
-		return none, err
+		return none, nil, err
 	}
 	c.hits, e.finished = c.hits+1, false
-	return partition.ColdBlock{Batches: e.batches, Position: blocks[i].Position, First: blocks[i].First, Next: blocks[i].Next, Pin: e, Room: int(c.blocks.size / 3)}, nil
+	b.Batches = e.batches
+	return b, nil, nil
 }
 
 // take pins an entry if it is loaded. Otherwise it queues its load, unless that is optional.

@@ -9,6 +9,7 @@ import (
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/storage/objstore"
+	memory "galgo/internal/sys/buffer"
 	"galgo/internal/sys/clock"
 )
 
@@ -54,10 +55,15 @@ type load struct {
 	blocks  *archive.Map // nil if it is the map that is loaded
 	timeout time.Duration
 	turn    time.Duration
+	memory  []byte // for its only block, if a reader has brought that
 
 	results []content // for each entry
 	took    time.Duration
 	lost    bool // the error is that of a missing or corrupt object
+}
+
+func (c *Cache) timeoutFor(bytes int64) time.Duration {
+	return max(timeoutMin, timeoutFactor*c.latency) + time.Duration(bytes/slowRate)*time.Second
 }
 
 func (l *load) run() {
@@ -65,22 +71,22 @@ func (l *load) run() {
 	if l.turn > 0 {
 		clock.Sleep(c.life, c.o.Clock, l.turn)
 	}
-	err := l.request()
+	err := l.request(attemptsMax)
 	if !l.lost || len(l.entries) == 1 {
 		l.finish(err, true)
 		return
 	}
 	for i, e := range l.entries { // The neighbours of a corrupt block stay readable.
 		single := load{key: e.key, entries: l.entries[i : i+1], cache: c, blocks: l.blocks, timeout: l.timeout}
-		single.finish(single.request(), i == len(l.entries)-1)
+		single.finish(single.request(attemptsMax), i == len(l.entries)-1)
 	}
 }
 
 // request repeats an attempt that is slow, and reports one that fails.
-func (l *load) request() error {
+func (l *load) request(attempts int) error {
 	c := l.cache
 	slow, err := l.attempt()
-	for n := 1; slow && n < attemptsMax; n++ {
+	for n := 1; slow && n < attempts; n++ {
 		l.timeout *= timeoutFactor
 		slow, err = l.attempt()
 	}
@@ -129,21 +135,23 @@ func (l *load) read(ctx context.Context, series *archive.Series) (err error) {
 	into := make([][]byte, len(l.entries))
 	for i, e := range l.entries {
 		stored := series.StoredBytes(l.blocks, e.block, e.block+1)
-		if bufferSize(l.blocks.Blocks[e.block].Bytes) == bufferBytes && stored <= bufferBytes {
+		switch {
+		case l.memory != nil:
+			into[i] = l.memory[:stored]
+		case bufferSize(l.blocks.Blocks[e.block].Bytes) == bufferBytes && stored <= bufferBytes:
 			l.results[i].buffer = buffers.Get().(*buffer)
 			into[i] = l.results[i].buffer[:stored]
-		} else {
-			into[i] = make([]byte, stored)
+		default:
+			into[i] = memory.Make(int(stored))
 		}
 	}
 	read, err := series.ReadBlocksInto(ctx, l.upload, l.blocks, l.block, l.block+len(into), into...)
 	for i := range l.results {
 		result := &l.results[i]
-		if err != nil || series.Encrypted() { // Decrypted batches have memory of their own.
+		if err != nil {
 			result.buffer.free()
 			result.buffer = nil
-		}
-		if err == nil {
+		} else {
 			result.batches = read[i]
 		}
 	}

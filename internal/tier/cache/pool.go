@@ -99,7 +99,7 @@ func (c *Cache) start(entries ...*entry) {
 	}
 	p.used, p.requests = p.used+bytes, p.requests+1
 	c.peak.Store(max(c.peak.Load(), c.maps.used+c.blocks.used))
-	l := load{cache: c, key: e.key, entries: entries, timeout: max(timeoutMin, timeoutFactor*c.latency) + time.Duration(bytes/slowRate)*time.Second}
+	l := load{cache: c, key: e.key, entries: entries, timeout: c.timeoutFor(bytes)}
 	if e.parent != nil {
 		l.blocks, l.turn = e.parent.blocks, c.turnOf(bytes)
 	}

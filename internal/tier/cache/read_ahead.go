@@ -101,7 +101,7 @@ func (c *Cache) readBlocksAhead(r replay, m *entry, distance int64) int64 {
 // never passes one.
 func (c *Cache) startAhead(entries ...*entry) bool {
 	first := entries[0]
-	if p := first.pool; first.state == absent && len(p.queue) == 0 && p.requests < p.requestsMax/8*7 && p.admits(bytesOf(entries)) && c.life.Err() == nil {
+	if p := first.pool; first.state == absent && !first.isOversize() && len(p.queue) == 0 && p.requests < p.requestsMax/8*7 && p.admits(bytesOf(entries)) && c.life.Err() == nil {
 		for _, e := range entries {
 			c.add(e)
 		}
