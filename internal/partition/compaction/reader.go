@@ -6,6 +6,7 @@ import (
 	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
 	"galgo/internal/storage/segment"
+	"galgo/internal/sys/buffer"
 )
 
 // Source reads the records of a segment. *segment.Scanner implements it.
@@ -18,6 +19,13 @@ type CorruptError struct{ At segment.Position }
 
 func (e *CorruptError) Error() string {
 	return fmt.Sprintf("the batch at offset %d is corrupt, and must be repaired first", e.At.Offset)
+}
+
+// tooLarge refuses an oversize batch that would be in memory several times. To leave it as it is would bring back the values whose
+// tombstones the pass removes.
+func tooLarge(b batch.Batch) error {
+	return fmt.Errorf("the batch at offset %d has %d bytes without compression, which this node cannot compact; give the node %d MiB of memory",
+		b.BaseOffset(), b.PolledSize(), buffer.MebibytesFor(b.PolledSize()))
 }
 
 // input is a segment of a pass. The pass numbers its messages from 0, in the order of their offsets.
@@ -82,6 +90,9 @@ func (r *reader) step(from Source, visit func(b batch.Batch, number uint32) erro
 
 // eachBatch calls visit with the uncompressed batches of a record, and the number of the first message of each.
 func (r *reader) eachBatch(stored batch.Batch, number uint32, visit func(b batch.Batch, number uint32) error) error {
+	if stored.IsCompressed() && buffer.IsOversize(stored.PolledSize()) {
+		return tooLarge(stored)
+	}
 	batches, err := r.expander.Expand(stored)
 	messages := uint64(0)
 	for b := range batch.All(batches) {

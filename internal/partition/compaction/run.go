@@ -8,6 +8,7 @@ import (
 	"galgo/internal/message/compression"
 	"galgo/internal/partition"
 	"galgo/internal/storage/segment"
+	"galgo/internal/sys/buffer"
 )
 
 const (
@@ -140,6 +141,8 @@ func (r *Run) add(b batch.Batch, number uint32) error {
 	switch {
 	case copies:
 		r.emit(b)
+	case kept > 0 && buffer.IsOversize(b.PolledSize()):
+		return tooLarge(b)
 	case kept > 0:
 		return r.reader.eachBatch(b, number, func(b batch.Batch, number uint32) error {
 			r.block.Add(b, func(i uint32) bool { return !obsolete.has(number + i) })
