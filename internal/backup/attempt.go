@@ -182,7 +182,7 @@ func (a *attempt) dropCorruptPacks(ctx context.Context, marked []archive.Object)
 
 // uploadAhead uploads from the current states until little is left, or until producers write as fast as it uploads.
 func (a *attempt) uploadAhead(ctx context.Context) error {
-	a.pacer = pacer{clock: a.Clock, inFlight: uploadsMax * a.PackSize}
+	a.pacer = pacer{clock: a.Clock, inFlight: a.packsInFlight() * a.PackSize}
 	for before := uint64(math.MaxUint64); ; {
 		s, p, err := a.planCurrent(ctx)
 		if err != nil {
@@ -236,7 +236,7 @@ func (a *attempt) uploadCut(ctx context.Context, timeout time.Duration, partial 
 // replica contradicts, and notes that in the snapshot. Before the cut it stops after saveInterval.
 func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 	a.total.Store(a.done.Load() + p.bytes)
-	uploads, ctx := clock.NewGroup(ctx, a.Clock, uploadsMax)
+	uploads, ctx := clock.NewGroup(ctx, a.Clock, a.packsInFlight())
 	packer := &packer{
 		series: a.series, stored: a.base.stored, flawed: a.base.flawed, size: a.PackSize, name: a.newObject, limiter: clock.NewLimiter(a.Clock, a.Rate), comparer: newComparer(ctx, s, a.Cluster, a.Clock),
 		progress: func(n uint64) { a.done.Add(n) }, uploads: uploads, packs: make(map[archive.Object]archive.Pack),

@@ -14,6 +14,14 @@ const (
 	pacedShare = 2.0 / 3
 )
 
+// packsInFlight leaves memory for the pack that is being filled.
+func (o *Options) packsInFlight() int {
+	if o.Memory == 0 {
+		return uploadsMax
+	}
+	return max(int(min(o.Memory/uint64(o.PackSize), uploadsMax+1))-1, 1)
+}
+
 // The phases of a pacer, which repeat.
 const (
 	// phaseWarmUp uses up buffers and the burst allowance of a cloud disk, which would make the speed look too high.

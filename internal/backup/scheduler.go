@@ -39,6 +39,7 @@ type Options struct {
 	Expiry   metadata.Expiry
 	Rate     uint64 // bytes per second; 0 means that uploads pace themselves
 	PackSize int    // bytes; 0 means 16 MiB
+	Memory   uint64 // bytes for packs; 0 means no limit
 	// Spend is sched.Budget.Spend of the node's background work. It may be nil.
 	Spend func(bytes uint64) (wait uint64)
 

@@ -15,6 +15,8 @@ const (
 	tailsFraction, tailsMax = 8, 256 << 20
 	// Queues may grow to twice their limit, and take up to three times that while they are saved or loaded.
 	queuesFraction = 16
+	// Jobs seldom run all at once.
+	jobFraction = 8
 	// A batch is in memory several times at once: on its way in, for other nodes, and as text for a reader.
 	batchFraction = 16
 	// A request of a Kafka producer is there only once, because its batches take turns.
@@ -44,6 +46,9 @@ func (c *Config) RecoveredMemory() ByteSize { return c.Memory / tailsFraction }
 
 // QueuesMemory is the size of the queues of all shards from which each queue has only a share.
 func (c *Config) QueuesMemory() ByteSize { return c.memory() / queuesFraction }
+
+// JobMemory limits the buffers of each of a backup, a restore, a mirror, and the tasks of the cold tier.
+func (c *Config) JobMemory() uint64 { return uint64(c.memory() / jobFraction) }
 
 // BatchLimit returns the limit on a batch from a producer or a mirror. Reads and replication are not bound by it, because a larger
 // node may have stored more.

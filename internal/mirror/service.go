@@ -55,6 +55,7 @@ type Options struct {
 	Copiers  func() []Copier // returns new ones
 	Defaults metadata.Defaults
 	BatchMax int
+	Memory   uint64 // see importer.Options
 	// Offers says what applications find on this node after they have moved here.
 	Offers func() Offers
 

@@ -64,7 +64,7 @@ func (w *worker) follow(ctx context.Context, m *mirrors.Mirror) {
 	if !l.settings.Paused {
 		needed := newPrerequisites(l)
 		im := importer.New(importer.Options{
-			Mirror: m, Source: l.source, Rate: l.settings.Rate, BatchMax: w.BatchMax, Local: w.Local, View: w.Backend.View,
+			Mirror: m, Source: l.source, Rate: l.settings.Rate, BatchMax: w.BatchMax, Memory: w.Memory, Local: w.Local, View: w.Backend.View,
 			AwaitPrerequisites: needed.await, Stop: w.recordStops, Count: w.findings.count, Clock: w.Clock, Random: w.Random,
 		})
 		w.importer.Store(im)

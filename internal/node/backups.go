@@ -46,7 +46,7 @@ func newBackups(n *Node) *backups {
 		ownSeries = func(ctx context.Context) (archive.SeriesID, error) { return b.scheduler.OwnSeries(ctx) }
 	}
 	b.restore = restore.NewService(restore.Options{
-		Node: self.Name, URL: c.Store.URL, OpenStore: (&lastStore{extras: n.extras, settings: c.Store}).open, Keys: keys, Rate: uint64(c.Store.Rate),
+		Node: self.Name, URL: c.Store.URL, OpenStore: (&lastStore{extras: n.extras, settings: c.Store}).open, Keys: keys, Rate: uint64(c.Store.Rate), Memory: c.JobMemory(),
 		OwnSeries: ownSeries, ReadOnly: c.Store.ReadOnly, PartitionsMax: c.Metadata.PartitionsMax, Metadata: n.backend, Local: n.engine, Clock: system, Random: randomUint64, Log: n.log,
 		LeadsMetadata: func() bool {
 			leader, known := n.engine.MetadataLeader()
@@ -62,7 +62,7 @@ func newBackups(n *Node) *backups {
 		return b
 	}
 	o := backup.Options{
-		Store: n.tier.store, Keys: keys, Rate: uint64(c.Store.Rate),
+		Store: n.tier.store, Keys: keys, Rate: uint64(c.Store.Rate), Memory: c.JobMemory(),
 		Interval: c.Backup.Interval, Expiry: metadata.Expiry{KeepLast: uint32(c.Backup.KeepLast), KeepDaily: uint32(c.Backup.KeepDaily)},
 		ClusterName: func() string { return n.resolved().ClusterName }, Release: n.version, Spend: n.engine.Replicas().Background().Spend, WatchInterval: seriesWatchInterval,
 		ColdHold: c.Store.ColdDeletionDelay, ReadOnly: c.Store.ReadOnly,

@@ -16,7 +16,7 @@ import (
 // newMirrors needs the backend. The broker must exist before the service is used.
 func newMirrors(n *Node) *mirror.Service {
 	o := mirror.Options{
-		Backend: n.backend, Local: n.engine, Open: n.extras.openSource, Sealer: n.sealer, BatchMax: n.cfg.BatchLimit().Bytes,
+		Backend: n.backend, Local: n.engine, Open: n.extras.openSource, Sealer: n.sealer, BatchMax: n.cfg.BatchLimit().Bytes, Memory: n.cfg.JobMemory(),
 		Defaults: metadata.Defaults{
 			MinReplicas: n.cfg.Cluster.ReplicasFloor(), Unsynced: n.cfg.Partition.Durability == config.DurabilityMemory, CheckConfig: topics.CheckConfig,
 		},

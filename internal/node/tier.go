@@ -91,7 +91,7 @@ func (t *coldTier) skipLost(ctx context.Context, group, offset uint64) (first, l
 // makeService needs the backups.
 func (t *coldTier) makeService(n *Node) {
 	o := tier.Options{
-		Rate: uint64(n.cfg.Store.Rate), Spend: n.engine.Replicas().Background().Spend, Free: n.space.Free,
+		Rate: uint64(n.cfg.Store.Rate), Memory: n.cfg.JobMemory(), Spend: n.engine.Replicas().Background().Spend, Free: n.space.Free,
 		ScrubInterval: n.cfg.Store.ColdScrubInterval, ReadOnly: n.cfg.Store.ReadOnly,
 		View: n.engine.View, Replicas: n.engine.Tier(), Clock: clock.System{}, Random: randomUint64, Log: n.log,
 	}

@@ -27,7 +27,7 @@ type mover struct {
 }
 
 func newMover(o *Options) *mover {
-	return &mover{Options: o, buffers: newBuffers(o.Clock, o.Layout), limiter: clock.NewLimiter(o.Clock, o.Rate), trust: newTrust(o.Clock)}
+	return &mover{Options: o, buffers: newBuffers(o.Clock, o.Layout, o.Memory), limiter: clock.NewLimiter(o.Clock, o.Rate), trust: newTrust(o.Clock)}
 }
 
 func (v *mover) run(ctx context.Context, k kind, t task) error {

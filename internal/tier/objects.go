@@ -1,9 +1,11 @@
 package tier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
@@ -14,8 +16,8 @@ import (
 	"galgo/internal/sys/clock"
 )
 
-// piecesMax limits the pieces that the tasks of a node have in memory together.
-const piecesMax = 6
+// The tasks of a node have up to piecesMax pieces in memory together, and with little memory up to piecesMin.
+const piecesMin, piecesMax = 2, 6
 
 // buffers hands out the memory for pieces.
 type buffers struct {
@@ -24,9 +26,10 @@ type buffers struct {
 	pool sync.Pool
 }
 
-func newBuffers(c clock.Clock, l partition.UploadLayout) *buffers {
+func newBuffers(c clock.Clock, l partition.UploadLayout, memory uint64) *buffers {
 	size := l.PieceSize() + l.PieceSize()/64
-	return &buffers{room: clock.NewSemaphore(c, piecesMax*size), size: size}
+	room := max(min(cmp.Or(memory, math.MaxUint64), piecesMax*size), piecesMin*size)
+	return &buffers{room: clock.NewSemaphore(c, room), size: size}
 }
 
 // turnWait is how long a piece with a very large batch waits for memory, before its task fails and is repeated.
@@ -41,7 +44,7 @@ func (b *buffers) with(ctx context.Context, n, copies uint64, use func([]byte) e
 	if n > b.size || n < b.size/2 {
 		memory := buffer.Admit(buffer.Lead, int(n), turnWait).Make()
 		if memory == nil {
-			return fmt.Errorf("%w of %d bytes; if that lasts, give the node more memory", partition.ErrNoMemory, n)
+			return buffer.NoMemory(int(n))
 		}
 		return use(memory)
 	}
@@ -92,11 +95,8 @@ func (o objects) readPiece(ctx context.Context, n uint32, buffer []byte) ([][]by
 	return o.series.ReadBlocks(ctx, o.upload, o.m, from, to, buffer)
 }
 
-// withBuffer calls use with the memory for a piece. Decrypted blocks are a copy.
+// withBuffer calls use with the memory for a piece.
 func (o objects) withBuffer(ctx context.Context, n uint32, copies uint64, use func([]byte) error) error {
-	if o.series.Encrypted() {
-		copies++
-	}
 	from, to := o.m.Piece(n)
 	return o.buffers.with(ctx, o.series.StoredBytes(o.m, from, to), copies, use)
 }

@@ -35,6 +35,7 @@ type Options struct {
 	OwnSeries func(context.Context) (archive.SeriesID, error)
 	Layout    partition.UploadLayout // of new uploads; zero means archive.DefaultLayout
 	Rate      uint64                 // bytes of segments per second, or 0
+	Memory    uint64                 // bytes for pieces; 0 means no limit
 	// ScrubInterval is the time in which the node reads each upload that it leads once. 0 means never.
 	ScrubInterval time.Duration
 	// ReadOnly means that the store refuses all changes, so that nothing is uploaded, copied or evicted.

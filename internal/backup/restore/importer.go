@@ -44,6 +44,9 @@ type ImporterOptions struct {
 	Local Local
 	Clock clock.Clock
 	Rate  uint64 // bytes per second that it imports; 0 means no limit
+	// Memory limits the bytes that are read ahead, unless it is 0. A node's share has no room for two oversize reads, of which the
+	// later could take the turn from the earlier.
+	Memory uint64
 }
 
 // Importer fills new partitions from backups, through their logs. It is safe for concurrent use.
@@ -98,7 +101,9 @@ func (im *Importer) Run(ctx context.Context, tasks []Task) error {
 
 // readAhead returns the bytes that may be read before they are imported. The rate limits the imports, so a second's worth
 // makes it limit the reads too.
-func (im *Importer) readAhead() uint64 { return min(cmp.Or(im.Rate, readBytesMax), readBytesMax) }
+func (im *Importer) readAhead() uint64 {
+	return min(cmp.Or(im.Rate, readBytesMax), cmp.Or(im.Memory, readBytesMax), readBytesMax)
+}
 
 func (im *Importer) isImported(t *Task) bool {
 	s, _ := im.Local.Stats(t.Group)

@@ -29,6 +29,7 @@ type Options struct {
 	OpenStore func(url string) (objstore.Store, error)
 	Keys      *cipher.Ring // may be nil
 	Rate      uint64       // bytes per second that this node imports; 0 means no limit
+	Memory    uint64       // see ImporterOptions
 	// OwnSeries is backup.Scheduler.OwnSeries. It is nil unless the node makes scheduled backups, which local_retention needs.
 	OwnSeries func(context.Context) (archive.SeriesID, error)
 	// ReadOnly is store.read_only. Uploads are then adopted without a loan, so their series may delete them.
@@ -56,7 +57,7 @@ type Service struct {
 
 // NewService returns the service of a node. It starts nothing.
 func NewService(o Options) *Service {
-	return &Service{o: o, importer: NewImporter(ImporterOptions{Local: o.Local, Clock: o.Clock, Rate: o.Rate})}
+	return &Service{o: o, importer: NewImporter(ImporterOptions{Local: o.Local, Clock: o.Clock, Rate: o.Rate, Memory: o.Memory})}
 }
 
 // Run does this node's share of every restore until ctx ends.

@@ -15,6 +15,7 @@ import (
 	"galgo/internal/mirror/source"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/kafka/records"
+	"galgo/internal/sys/buffer"
 )
 
 const (
@@ -172,7 +173,15 @@ func (f *fetcher) targetOf(c *partitionCopy) records.Target {
 	}
 }
 
-const tooLargeAdvice = "; a node takes up to message_bus.max_message_size, and a sixteenth of its memory"
+// tooLargeAdvice has the size of the batch only if that is the cause. A compressed one does not tell what it would take.
+func (f *fetcher) tooLargeAdvice() string {
+	const limits = "; a node takes up to message_bus.max_message_size, and a sixteenth of its memory"
+	size := f.copier.NextSize()
+	if size <= f.o.BatchMax {
+		return limits
+	}
+	return fmt.Sprintf("%s; the batch has %d bytes, and needs at least %d MiB of memory", limits, size, buffer.MebibytesFor(size))
+}
 
 func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *source.Fetched) error {
 	if len(got.Records) == 0 {
@@ -189,7 +198,7 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 		case errors.Is(err, records.ErrCorrupt): // The next response may be whole.
 			return fmt.Errorf("at offset %d: %w", c.base+c.Next, err)
 		case errors.Is(err, records.ErrTooLarge):
-			return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Unreadable, Detail: err.Error() + tooLargeAdvice})
+			return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Unreadable, Detail: err.Error() + f.tooLargeAdvice()})
 		case err != nil:
 			return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Unreadable, Detail: err.Error()})
 		case len(run.Batches) == 0:

@@ -24,8 +24,8 @@ import (
 const (
 	// readBytesMax is divided among the brokers of the source, each of which has one fetch in flight.
 	readBytesMax = 48 << 20
-	// fetchBytesMax bounds one response, and partitionBytesMax the part of one partition.
-	fetchBytesMax     = 16 << 20
+	// One response has at most 1/fetchesMin of that, and partitionBytesMax for one partition.
+	fetchesMin        = 3
 	partitionBytesMax = 4 << 20
 	// proposedBytesMax bounds what is proposed and not committed. A partition that cannot commit takes about half of it.
 	proposedBytesMax = 16 << 20
@@ -53,6 +53,7 @@ type Options struct {
 	Source   source.Cluster
 	Rate     uint64 // bytes per second; 0 means no limit
 	BatchMax int
+	Memory   uint64 // limits the bytes that are read, unless it is 0
 
 	Local Local
 	View  func() *metadata.View
@@ -221,7 +222,8 @@ func (im *Importer) startFetch(ctx context.Context, by *fetcher, copies []*parti
 	if !by.idle {
 		return
 	}
-	req := source.FetchRequest{Broker: by.broker, Bytes: min(readBytesMax/len(im.fetchers), fetchBytesMax), PartitionBytes: partitionBytesMax, Native: true}
+	read := int(min(cmp.Or(im.o.Memory, readBytesMax), readBytesMax))
+	req := source.FetchRequest{Broker: by.broker, Bytes: read / max(len(im.fetchers), fetchesMin), PartitionBytes: partitionBytesMax, Native: true}
 	if im.o.Rate > 0 {
 		req.Bytes = int(min(uint64(req.Bytes), im.o.Rate/uint64(len(im.fetchers))+1))
 	}

@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"galgo/internal/sys/buffer"
 )
 
 var (
@@ -37,6 +39,8 @@ func (p *pool) explain(ctx context.Context, b broker, err error) error {
 		return fmt.Errorf("%v %w: check the address, that the broker runs, and that every galgo node may connect to it", b, d.error)
 	case isDiagnosed:
 		return fmt.Errorf("%v %w: check that it runs, and that every galgo node can reach this address, which is from its advertised.listeners", b, d.error)
+	case errors.Is(err, buffer.ErrNoMemory):
+		return fmt.Errorf("cannot read a response of %v: %w", b, err)
 	case errors.Is(err, kerr.SaslAuthenticationFailed): // The broker's text may repeat what it was sent.
 		return fmt.Errorf("%v refuses the login with %s: check the user, the password and --source-mechanism", b, strings.Join(p.mechanisms(), ", "))
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):

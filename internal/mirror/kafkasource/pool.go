@@ -1,8 +1,11 @@
 package kafkasource
 
 import (
+	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
+	"io"
 	"net"
 	"slices"
 	"sync"
@@ -15,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"galgo/internal/protocol/kafka/gaps"
+	"galgo/internal/sys/buffer"
 )
 
 const (
@@ -44,6 +48,7 @@ type link struct {
 	client    *kgo.Client
 	throttled time.Time // until when kgo holds back the next request
 	onRead    atomic.Pointer[func()]
+	turn      responseTurn
 }
 
 func newPool(s *security) *pool {
@@ -144,7 +149,7 @@ func (p *pool) newLink(b broker, mechanism string) (_ *link, err error) {
 		if err != nil {
 			return nil, err
 		}
-		return watchedConn{conn, l}, nil
+		return &watchedConn{Conn: conn, link: l}, nil
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -217,7 +222,9 @@ func (l *link) request(ctx context.Context, q kmsg.Request, silence time.Duratio
 	watchdog := time.AfterFunc(silence, func() { cancel(errSilent) })
 	defer watchdog.Stop()
 	l.onRead.Store(new(func() { watchdog.Reset(silence) }))
+	l.turn.expect()
 	response, err := l.client.SeedBrokers()[0].Request(ctx, q)
+	err = cmp.Or(l.turn.end(response), err)
 	if err != nil && ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
@@ -231,12 +238,28 @@ func (l *link) request(ctx context.Context, q kmsg.Request, silence time.Duratio
 type watchedConn struct {
 	net.Conn
 	link *link
+	left uint32 // bytes of the current response
 }
 
-func (c watchedConn) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
+// Read delays the size of a response until that has memory, because kgo allocates it next.
+func (c *watchedConn) Read(b []byte) (n int, err error) {
+	const sizeBytes = 4
+	begins := c.left == 0
+	if begins {
+		n, err = io.ReadAtLeast(c.Conn, b[:min(len(b), sizeBytes)], sizeBytes)
+	} else {
+		n, err = c.Conn.Read(b[:min(len(b), int(min(c.left, responseMax)))])
+		c.left -= uint32(n)
+	}
 	if onRead := c.link.onRead.Load(); n > 0 && onRead != nil {
 		(*onRead)()
 	}
-	return n, err
+	if !begins || err != nil {
+		return n, err
+	}
+	c.left = binary.BigEndian.Uint32(b)
+	if c.left >= buffer.LargeSize && c.left <= responseMax && !c.link.turn.take(int(c.left)) { // kgo explains a larger size.
+		return 0, buffer.ErrNoMemory
+	}
+	return n, nil
 }

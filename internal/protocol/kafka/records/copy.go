@@ -108,6 +108,9 @@ func (c *Copier) Next() (_ Run, err error) {
 	return run, nil
 }
 
+// NextSize returns the bytes of the next batch in the response. After an error, that is the faulty one.
+func (c *Copier) NextSize() int { return sizeOfFirst(c.from.rest) }
+
 // add adds the next batch to the run, if it fits. After an error the run is unchanged.
 func (c *Copier) add() (added bool, _ error) {
 	b, err := c.from.peek()
