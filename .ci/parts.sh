@@ -70,7 +70,7 @@ part_seeds() {
 
 part_tests() {
 	local chart='Chart|Pods' packages # These start Kubernetes' API server, or pods.
-	local memory='.*InLittleMemory|MessagesOfALargerNode'
+	local memory='.*InLittleMemory|.*OfALargerNode'
 	case $1 in
 	processes) make test-all TESTS="-skip '^Test($chart|$memory)' ./test" ;;
 	memory) make test-all TESTS="-run '^Test($memory)' ./test" ;;
