@@ -18,6 +18,9 @@ const (
 	// TimeMax is the end of the year 9999 in ms. It bounds durations too, so that no sum overflows.
 	TimeMax = 253_402_300_799_999
 
+	// FloorMin and FloorMax bound Op.Floor, in bytes.
+	FloorMin, FloorMax = 2 << 10, 64 << 10
+
 	// ScanRunsMax bounds the runs of a Scan.
 	ScanRunsMax = 1 << 13
 	// WeightMax bounds the sum of Step.Weight in an op, and so the time for which the op keeps an event loop busy.
@@ -41,8 +44,6 @@ const (
 	tickInterval = 1_000_000
 	leaseStepMax = 2 * tickInterval
 
-	// smallSize is the estimated size up to which a queue ignores Op.Crowded, so that large queues do not stop the others.
-	smallSize = 64 << 10
 	// runSize and leaseSize are the usual bytes of a packed run.
 	runSize, leaseSize = 8, 16
 	// An ordered queue adds keySize to each run, waitingSize to a Waiting one, and lineSize to each message that makes its key busy.

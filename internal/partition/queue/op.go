@@ -2,6 +2,7 @@ package queue
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -26,7 +27,12 @@ type Op struct {
 	// The primary sets these.
 	Time    Time
 	Crowded bool // the queue has used up its share of the shard's memory
+	// Floor is the estimated size up to which a Crowded queue goes on, so that large queues do not stop the others. 0 stands for
+	// FloorMax. Other values are lower, and need feature level 7.
+	Floor uint64
 }
+
+func (op *Op) floor() uint64 { return cmp.Or(op.Floor, FloorMax) }
 
 // Again returns a copy of the op that is Repeated. Others may still be reading the original.
 func (op Op) Again() *Op {
@@ -186,6 +192,9 @@ func (op *Op) Validate() error {
 		r.Order >= orders || r.DeadAge > TimeMax || slices.ContainsFunc(r.Backoff, func(ms uint64) bool { return ms > TimeMax }) {
 		return errors.New("the steps, the scan or the rules exceed their limits")
 	}
+	if op.Floor != 0 && (!op.Crowded || op.Floor < FloorMin || op.Floor >= FloorMax) {
+		return fmt.Errorf("the floor of %d bytes is out of range", op.Floor)
+	}
 	next := op.Scan.From
 	for _, r := range op.Scan.Runs {
 		if !r.isValid() || r.From < next || r.To > op.Scan.To || r.State == Leased || r.Time > TimeMax {
@@ -203,7 +212,7 @@ func (op *Op) IsQuery() bool { return len(op.Steps) > 0 && op.Steps[0].Action.Is
 func (op *Op) Append(b []byte) []byte {
 	b = binary.LittleEndian.AppendUint32(slices.Grow(b, 80+40*len(op.Steps)), op.Queue)
 	b = appendNumbers(b, op.Generation, uint64(op.Sender.Node), op.Sender.Process, op.Sender.Number, bit(op.Repeated))
-	b = appendNumbers(b, op.Time.Wall, op.Time.Elapsed, bit(op.Time.NewPrimary), bit(op.Crowded))
+	b = appendNumbers(b, op.Time.Wall, op.Time.Elapsed, bit(op.Time.NewPrimary), max(bit(op.Crowded), op.Floor))
 	b = appendNumbers(b, uint64(op.Rules.Attempts), uint64(op.Rules.LeasedMax), uint64(len(op.Rules.Backoff)))
 	b = appendNumbers(b, op.Rules.Backoff...)
 	b = appendRuns(appendNumbers(b, op.Scan.From, op.Scan.To), op.Scan.Runs)
@@ -223,7 +232,7 @@ func IDOf(op []byte) uint32 { return binary.LittleEndian.Uint32(op) }
 // DecodeOp decodes and validates an op. All fields after the first are varints.
 //
 //	queue u32, generation, node, process, number, repeated 0 or 1
-//	wall time, elapsed time, new primary 0 or 1, crowded 0 or 1
+//	wall time, elapsed time, new primary 0 or 1, crowded 0 or 1 or else the floor
 //	attempts, leased at most, backoffs: count and each
 //	scan: from, to, runs: count and each packed
 //	steps: count, and for each action, state, count, holder, epoch, from, to, time, reason: length and text
@@ -231,7 +240,12 @@ func IDOf(op []byte) uint32 { return binary.LittleEndian.Uint32(op) }
 func DecodeOp(b []byte) (*Op, error) {
 	d := decoder{codec.NewReader("queue op", b)}
 	op := &Op{Queue: d.Uint32("queue"), Generation: d.number(), Sender: d.sender(), Repeated: d.number() == 1}
-	op.Time, op.Crowded = Time{d.number(), d.number(), d.number() == 1}, d.number() == 1
+	op.Time = Time{d.number(), d.number(), d.number() == 1}
+	crowded := d.number()
+	op.Crowded = crowded > 0
+	if crowded > 1 {
+		op.Floor = crowded
+	}
 	op.Rules = Rules{Attempts: uint32(d.number()), LeasedMax: uint32(d.number())}
 	for range d.items {
 		op.Rules.Backoff = append(op.Rules.Backoff, d.number())

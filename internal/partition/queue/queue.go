@@ -100,8 +100,10 @@ func (q *queue) parkedSize() uint64 {
 }
 
 // runSize returns the usual bytes of a packed run.
-func (q *queue) runSize() uint64 {
-	if q.order != Unordered {
+func (q *queue) runSize() uint64 { return q.order.runSize() }
+
+func (o Order) runSize() uint64 {
+	if o != Unordered {
 		return runSize + keySize
 	}
 	return runSize
@@ -110,8 +112,14 @@ func (q *queue) runSize() uint64 {
 // size estimates the bytes of the queue, in memory and in a checkpoint.
 func (q *queue) size() uint64 {
 	s := &q.sets
-	return q.parkedSize() + q.runSize()*(s[Backlog].runs+s[Exported].runs) + s[Exported].reasonBytes + q.rewound.size() + leaseSize*s[Leased].runs
+	bytes := q.parkedSize() + q.backlogSize() + q.runSize()*s[Exported].runs + s[Exported].reasonBytes + q.rewound.size() + leaseSize*s[Leased].runs
+	if q.order != Unordered {
+		bytes += lineSize * s[Leased].runs
+	}
+	return bytes
 }
+
+func (q *queue) backlogSize() uint64 { return q.runSize() * q.sets[Backlog].runs }
 
 // reasonBytes returns what counts towards ReasonsMax.
 func (q *queue) reasonBytes() uint64 {
@@ -123,7 +131,7 @@ func (q *queue) reasonBytes() uint64 {
 }
 
 // mustShrink reports whether the queue may begin no more messages.
-func (q *queue) mustShrink(op *Op) bool { return op.Crowded && q.parkedSize() > smallSize }
+func (q *queue) mustShrink(op *Op) bool { return op.Crowded && q.parkedSize() > op.floor() }
 
 func (q *queue) leasesLeft(op *Op) uint64 {
 	return uint64(op.Rules.LeasedMax) - min(uint64(op.Rules.LeasedMax), q.sets[Leased].messages)
@@ -142,7 +150,7 @@ func (q *queue) isFull(op *Op) bool {
 	for _, s := range openStates {
 		tracked += q.sets[s].messages
 	}
-	return tracked >= TrackedMax || q.mustShrink(op) || op.Crowded && q.runSize()*q.sets[Backlog].runs > smallSize
+	return tracked >= TrackedMax || q.mustShrink(op) || op.Crowded && q.backlogSize() > op.floor()
 }
 
 // takesScan reports whether the scan of an op continues the queue.

@@ -56,6 +56,12 @@ func (s *Status) Tracked() (n uint64) {
 	return n + s.Messages[Dead]
 }
 
+// IsStopped reports whether a limit keeps workers from new messages. A queue that is Full only of its backlog waits for them.
+func (s *Status) IsStopped() bool {
+	n := &s.Messages
+	return s.Full && (s.Tracked() >= TrackedMax || s.Available <= n[Ready] && s.Tracked() > n[Backlog]+n[Leased])
+}
+
 // IsUsed reports whether a queue that began at the first message would deliver some that this one is done with.
 func (s *Status) IsUsed() bool { return s.Accepted+s.Died > 0 || s.StartOffset() > 0 }
 

@@ -285,7 +285,13 @@ func (s *runSet) fill(p *page, runs []Run) {
 		p.earliest = min(p.earliest, r.Time)
 	}
 	s.recount(p, sum)
-	if old := s.open[0]; len(s.open) > openPagesMax {
+	s.packDownTo(openPagesMax)
+}
+
+// packDownTo packs all open pages but the newest few.
+func (s *runSet) packDownTo(open int) {
+	for len(s.open) > open {
+		old := s.open[0]
 		old.packed, old.unpacked = slices.Clone(old.appendRest(nil)), nil
 		s.open = slices.Delete(s.open, 0, 1)
 	}

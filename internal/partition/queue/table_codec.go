@@ -77,6 +77,7 @@ func DecodeTable(b []byte, end uint64) (t Table, _ error) {
 		i, _ := t.index(q.id)
 		d.FailIf("queue", i < len(t.queues) || q.epoch == 0 || q.next > end)
 		t.queues = append(t.queues, q)
+		q.pack()
 	}
 	hasTail := d.Left() > 0
 	for _, q := range t.queues {
@@ -84,6 +85,7 @@ func DecodeTable(b []byte, end uint64) (t Table, _ error) {
 			q.order, q.copies, q.copiedAt = Order(d.number()), d.number(), d.number()
 			d.FailIf("order", q.order >= orders)
 			d.runSet(&q.sets[Waiting], Waiting)
+			q.pack()
 		}
 		q.indexKeys()
 		d.FailIf("free key with waiting runs", len(q.keys.freed) > 0)

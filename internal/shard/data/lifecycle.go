@@ -109,7 +109,7 @@ func (d *Shard) Remove(id vsr.GroupID, moved bool) {
 	d.memory.remove(g)
 	d.surplus.measure(&g.surplus, 0)
 	d.transactions.measure(g, 0)
-	d.queueMemory.resize(g, 0)
+	d.queueMemory.resize(g, queueUsage{})
 	d.findings.Forget(func(f corruption.Finding) bool { return f.Group == id })
 	d.segments.countUnsynced(g, 0)
 	d.successions.removed(g)

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"runtime"
 	"testing"
 
 	"galgo/internal/partition"
@@ -25,7 +26,7 @@ func TestLargeQueuesLeaveRoomForOthers(t *testing.T) {
 			from := s.m.Queues.Status(id).Next
 			s.m.Queues.Apply(&queue.Op{Queue: id, Steps: []queue.Step{{Action: queue.Start}},
 				Scan: queue.Scan{From: from, To: from + step, Runs: []queue.Run{{From: from, To: from + step, State: queue.Dead}}}}, &queue.Log{End: partition.ShardQueueBytesMax})
-			memory.resize(g, s.m.Queues.Size())
+			memory.resize(g, queueUsage{bytes: s.m.Queues.Size()})
 			return true
 		}
 		for id := uint32(0); grows(id % c.large); {
@@ -36,5 +37,84 @@ func TestLargeQueuesLeaveRoomForOthers(t *testing.T) {
 		if got, all := s.m.Queues.SizeOf(c.neighbour), s.m.Queues.Size(); got < uint64(c.want) || all > 2*limit {
 			t.Errorf("%+v: the neighbour gets %d of %d bytes", c, got, all)
 		}
+	}
+}
+
+func liveHeap() int64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
+
+// Each queue gets the largest scans and takes that a node can send, until it has no use for more.
+func TestManyQueuesStayWithinTheLimit(t *testing.T) {
+	const limit, queues, emptyQueue = 2 << 20, 400, 3 << 10
+	for name, c := range map[string]struct {
+		order   queue.Order
+		run     func(offset uint64) queue.Run
+		rejects bool
+	}{
+		"ordered backlog": {order: queue.DeadPass, run: func(o uint64) queue.Run { return queue.Run{Key: 1 + o*0x9e3779b97f4a7c15} }},
+		"delayed":         {run: func(o uint64) queue.Run { return queue.Run{State: queue.Scheduled, Time: 1e12 + o} }},
+		"delayed alike":   {run: func(uint64) queue.Run { return queue.Run{State: queue.Scheduled, Time: 1e12} }},
+		"dead letters":    {run: func(uint64) queue.Run { return queue.Run{} }, rejects: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newQueuedShard(t, "")
+			s.cfg.QueueBytes, s.rule.Queues, s.revision = limit, queuesOfUsers{}, 1
+			g, log, now := s.groups.byID[1], &queue.Log{End: 1 << 40}, int64(0)
+			s.cfg.Clocks = func() (int64, int64) { return 1e6, now }
+			run := func(id uint32, step queue.Step, scans bool) queue.Result {
+				op := &queue.Op{Queue: id, Rules: queue.Rules{LeasedMax: queue.LeasedMax, Order: c.order}, Steps: []queue.Step{step}}
+				op.Scan.From = s.m.Queues.Status(id).Next
+				for op.Scan.To = op.Scan.From; scans && op.Scan.To < op.Scan.From+queue.ScanRunsMax; op.Scan.To++ {
+					r := c.run(op.Scan.To)
+					r.From, r.To = op.Scan.To, op.Scan.To+1
+					op.Scan.Runs = queue.AppendRun(op.Scan.Runs, r)
+				}
+				if now += creatorsInterval; !s.queueOps.admit(g, op, log) {
+					return queue.Result{}
+				}
+				reply, _ := s.m.Queues.Apply(op, log)
+				g.queues.measuredAt--
+				s.queueMemory.measure(g)
+				return reply.Results[0]
+			}
+			before, take := liveHeap(), queue.Step{Action: queue.Take, Count: queue.LeasedMax, Time: 1e9}
+			for id := range uint32(queues) {
+				run(id, queue.Step{Action: queue.Start}, false)
+			}
+			for id := range uint32(queues) {
+				run(id, queue.Step{Action: queue.Start}, true)
+				for taken := (queue.Result{Epoch: 1}); c.rejects && taken.Epoch != 0; {
+					taken = run(id, take, true)
+					for _, r := range taken.Runs {
+						run(id, queue.Step{Action: queue.Reject, From: r.From, To: r.To}, false)
+					}
+				}
+			}
+			size, heap := s.m.Queues.Size(), liveHeap()-before
+			t.Logf("%d bytes by the estimate, %d on the heap", size, heap)
+			if most := 2*limit + queues*2*queue.FloorMin; size > uint64(most) || heap > int64(most+queues*emptyQueue) {
+				t.Errorf("the limit is %d bytes", limit)
+			}
+			const neighbour = 100 * queues
+			run(neighbour, queue.Step{Action: queue.Start}, false)
+			run(neighbour, take, true)
+			if got := s.m.Queues.SizeOf(neighbour); got < queue.FloorMax && !c.rejects {
+				t.Errorf("the only queue of another user gets %d bytes", got)
+			}
+			take.Count = 10
+			if c.order != queue.Unordered {
+				for range 100 {
+					taken := run(queues-1, take, true).Runs
+					if queue.Count(taken) != 10 {
+						t.Fatalf("a worker gets %+v", taken)
+					}
+					run(queues-1, queue.Step{Action: queue.Accept, From: taken[0].From, To: taken[0].To}, false)
+				}
+			}
+		})
 	}
 }

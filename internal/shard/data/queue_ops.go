@@ -15,7 +15,7 @@ type queueOps struct {
 
 // groupQueues is the state of queueOps and queueMemory for one group.
 type groupQueues struct {
-	bytes      uint64 // its part of queueMemory.bytes
+	queueUsage
 	measuredAt uint64 // op
 
 	term     vsr.Term // in which the fields below were set; see leads
@@ -32,7 +32,10 @@ func (qs *queueOps) admit(g *dataGroup, op *queue.Op, log *queue.Log) bool {
 		q.term, q.leads, q.proposed, q.since = core.View().Term(), true, false, now
 	}
 	op.Time = queue.Time{Wall: uint64(max(wall, 0)), Elapsed: uint64(now - q.since), NewPrimary: !q.proposed}
-	op.Crowded = qs.memory.isCrowded(g, op.Queue, now)
+	op.Crowded, op.Floor = false, 0
+	if qs.memory.isCrowded(g, op.Queue, now) {
+		g.machine.Queues.Ration(op, qs.memory.floor(g, op.Queue))
+	}
 	if !g.machine.Queues.Needs(op, log) {
 		return false
 	}

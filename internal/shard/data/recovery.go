@@ -198,7 +198,11 @@ func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, promis
 	}, func(p *vsr.Prepare) {
 		d.apply(g, p)
 		d.recovery.replayWriter.afterOp(g)
+		if p.Operation == partition.OpQueue {
+			d.queueMemory.packReplayed(g)
+		}
 	})
+	g.machine.Queues.Pack()
 	if err == nil {
 		err = d.recovery.replayWriter.afterGroup(g)
 	}
