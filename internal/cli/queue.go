@@ -104,7 +104,7 @@ func warnOfQueue(e *env, q *client.QueueInfo) {
 		e.say("%s is paused; galgo queue resume ends that.", about)
 	}
 	if n := q.Counts; n != nil && n.Full {
-		e.say("%s is full, and begins no new messages; retry or discard its dead letters, or add partitions.", about)
+		e.say("%s is full, and begins no new messages; let workers finish what it holds, retry or discard dead letters, or delete unused queues.", about)
 	}
 	if n := q.Counts; n != nil && n.RemovedAt != nil {
 		e.say("%s has lost %s to retention, a trim or a purge, last at %s.", about, human.Count(n.Removed, "unfinished message"), human.DateOfTime(*n.RemovedAt))

@@ -95,7 +95,7 @@ func addCounts(n *adminapi.QueueCounts, d *dispatch.Description, now time.Time) 
 	n.Ready, n.Leased, n.Delayed, n.Dead = n.Ready+d.Ready, n.Leased+d.Leased, n.Delayed+d.Delayed, n.Dead+d.Dead
 	n.Waiting, n.Moved = n.Waiting+d.Waiting, n.Moved+d.Messages[queue.Exported]
 	n.Accepted, n.Failed, n.Died = n.Accepted+d.Accepted, n.Failed+d.Failed, n.Died+d.Died
-	n.Vanished, n.Removed, n.Full = n.Vanished+d.Vanished, n.Removed+d.Removed, n.Full || d.Full
+	n.Vanished, n.Removed, n.Full = n.Vanished+d.Vanished, n.Removed+d.Removed, n.Full || d.IsStopped()
 	if !d.Oldest.IsZero() {
 		n.OldestSeconds = max(n.OldestSeconds, position.Age(uint64(d.Oldest.UnixMicro()), now))
 	}

@@ -107,9 +107,9 @@ func (r *runner) reportChanges(now *queue.Status) {
 	if r.becomesNeglected(now, r.service.leads) {
 		r.warn("a queue has had no workers for 6 days or more; after 7 days, retention may delete its new delayed messages before they are delivered; start workers, or delete the queue", slog.Uint64("messages", now.Tracked()))
 	}
-	if now.Full && !was.Full && r.service.leads(r.source.Partition) {
+	if now.IsStopped() && !was.IsStopped() && r.service.leads(r.source.Partition) {
 		r.service.cfg.Refused(limitOf(now), slog.String("queue", r.source.Queue.Name))
-		r.warn("a queue has reached a limit on its delayed and dead messages, and begins no new ones; retry or discard dead letters, or add partitions", slog.Uint64("messages", now.Tracked()))
+		r.warn("a queue has reached a limit on its unfinished messages, and begins no new ones; galgo cluster status says what to do", slog.Uint64("messages", now.Tracked()))
 	}
 }
 

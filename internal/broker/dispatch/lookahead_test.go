@@ -30,3 +30,17 @@ func TestANeglectedQueueIsNotScannedAhead(t *testing.T) {
 		}
 	}
 }
+
+func TestOrderedBacklogsLeaveHalfOfTheMemory(t *testing.T) {
+	const limit = 1 << 20
+	ordered := &queues.Queue{Own: queues.Settings{Ordered: true}}
+	d := dispatcher{service: New(Config{Clock: clock.System{}, ShardBytesMax: limit}), source: Source{Queue: ordered, Partition: new(metadata.Partition)}}
+	d.status = queue.Status{Epoch: 1, ReadySince: queue.End}
+	for used, want := range map[uint64]uint64{limit/2 - 1: lookaheadOrdered, limit / 2: lookaheadTight} {
+		stats := &partition.Snapshot{EndOffset: 1 << 20}
+		stats.Shard.QueueBytes = used
+		if got := d.lookahead(stats); got != want {
+			t.Errorf("at %d bytes it scans %d messages, want %d", used, got, want)
+		}
+	}
+}

@@ -122,7 +122,7 @@ func (m *Meter) add(ctx context.Context, f *fetch.Fetcher, l *Load, source Sourc
 	if at := time.UnixMilli(int64(d.RemovedAt)); d.Removed > 0 && at.After(l.RemovedAt) {
 		l.RemovedAt = at
 	}
-	l.Corrupt, l.Full = l.Corrupt || corrupt, l.Full || d.Full
+	l.Corrupt, l.Full = l.Corrupt || corrupt, l.Full || d.IsStopped()
 	l.NearlyFull = l.NearlyFull || trackedLimit(d.Tracked()).NearlyReached() || reasonsLimit(d.ReasonBytes).NearlyReached()
 	settings := f.View().QueueSettings(source.Queue)
 	l.AllLeased, l.Paused = l.AllLeased || d.Leased >= uint64(settings.LeasedMax), settings.Paused

@@ -41,6 +41,8 @@ type runner struct {
 	usedAt    time.Time // of the last call, or visit of the keeper
 	scanAfter time.Time // after a scan that has failed or had to wait
 
+	heldRuns int // see holdRuns
+
 	watchedFrom uint64
 	stopWatch   func()
 
@@ -67,9 +69,12 @@ func (r *runner) run() {
 			continue
 		}
 		r.scan(op, &stats)
-		if calls, needed := r.gather(op, &stats); needed {
+		calls, needed := r.gather(op, &stats)
+		if needed {
 			r.send(op, calls, &stats)
-		} else if !r.idle(&stats) {
+		}
+		r.holdRuns(0)
+		if !needed && !r.idle(&stats) {
 			return
 		}
 	}

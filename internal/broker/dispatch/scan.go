@@ -30,11 +30,18 @@ const (
 	lookaheadBytes    = 256 << 20
 	// The backlog of an ordered queue has a run for nearly each message, so it is kept shorter.
 	lookaheadOrdered = 1 << 15
+	// lookaheadTight takes its place while the queues of the shard have half of their limit. The rest is for the messages that
+	// cannot stay unscanned, such as dead letters.
+	lookaheadTight = 1 << 6
 	// neglectedAfter is how long a pinned message may be ready in a queue without takes, before that is no longer scanned ahead.
 	// It would pin each delayed message of its topic for ever.
 	neglectedAfter = 7 * 24 * time.Hour
 	// scanningMax bounds the dispatchers of a node that scan ahead at a time.
 	scanningMax = 2
+
+	// The scans of a node share scannedRunsMax until their ops end, because one waiting worker starts a scan in each partition.
+	// Each has at least scanRunsMin, so that none waits for another.
+	scannedRunsMax, scanRunsMin = 8 * queue.ScanRunsMax, 1 << 6
 
 	scanReadBytes = 1 << 20
 	scanReadsMax  = 8 // for one op
@@ -52,10 +59,19 @@ func (d *dispatcher) lacking(status *queue.Status, stats *partition.Snapshot) ui
 	switch {
 	case d.service.isNeglected(status, neglectedAfter):
 		return 0
+	case d.isTight(stats):
+		enough = min(enough, lookaheadTight)
 	case d.source.Queue.Own.Ordered:
 		enough = min(enough, lookaheadOrdered)
 	}
 	return enough - min(enough, status.Messages[queue.Backlog])
+}
+
+// isTight reports whether the backlog must be short. Only the primary's node is sure to know, and there the keeper runs. The
+// primary cuts the scans of the others if they exceed the queue's share.
+func (d *dispatcher) isTight(stats *partition.Snapshot) bool {
+	most := d.service.cfg.ShardBytesMax
+	return d.source.Queue.Own.Ordered && most > 0 && stats.Shard.QueueBytes >= most/2
 }
 
 // AwaitLookahead returns a status in which the messages that have been sent are scanned, as far as the keeper would scan them soon.
@@ -115,7 +131,7 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 	}
 	r.stopLoadWatch()
 	s.mu.Lock()
-	wanted, ahead := r.demand(stats), 0
+	wanted, asked, ahead := r.demand(stats), r.scanTo-min(r.scanTo, r.status.Next), 0
 	wanted -= min(wanted, r.status.Messages[queue.Backlog])
 	if wanted == 0 && r.kept && len(r.calls) == 0 && r.lookahead(stats) > 0 {
 		if r.scanAfter = now.Add(10 * retryMin); s.scanning < scanningMax {
@@ -130,7 +146,12 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 	if wanted == 0 || r.unscanned(stats) == 0 && (!stats.Behind || r.status.Full) {
 		return
 	}
-	found := scanner{Scan: queue.Scan{From: r.status.Next, To: r.status.Next}, ordered: r.settings.Ordered}
+	found := scanner{Scan: queue.Scan{From: r.status.Next, To: r.status.Next}, ordered: r.settings.Ordered, backlogMax: queue.End}
+	if r.isTight(stats) {
+		found.backlogMax = max(wanted, asked, lookaheadTight)
+	}
+	found.runsMax = min(max(int(scannedRunsMax-s.scannedRuns.Load())/4, scanRunsMin), queue.ScanRunsMax)
+	r.holdRuns(found.runsMax)
 	if found.ordered {
 		found.checkedSince = r.source.Queue.CreatedAt
 	}
@@ -140,6 +161,7 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 		r.orderHiddenKeys(&found)
 		op.Scan = found.Scan
 	}
+	r.holdRuns(len(op.Scan.Runs))
 	if code != galgo.CodeOK {
 		r.scanAfter = r.clock.Now().Add(10 * retryMin)
 	}
@@ -148,6 +170,14 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 	r.scanFailure = code
 	r.scanIsCold = code != galgo.CodeOK && r.fetcher.LacksCold
 	s.mu.Unlock()
+}
+
+// holdRuns sets the runner's part of Service.scannedRuns.
+func (r *runner) holdRuns(runs int) {
+	if runs != r.heldRuns {
+		r.service.scannedRuns.Add(int64(runs - r.heldRuns))
+		r.heldRuns = runs
+	}
 }
 
 // hiddenKey stands for any key that a producer has hashed and not sent.
@@ -265,6 +295,9 @@ type scanner struct {
 	header  HeaderFinder
 	parsed  record.Record
 
+	runsMax    int
+	backlogMax uint64 // messages
+
 	// checkedSince is when an ordered queue was created, in µs. Nothing tells whether an older message without a key has come
 	// from one of Iggy's SDKs, which hide theirs.
 	checkedSince uint64
@@ -274,11 +307,11 @@ type scanner struct {
 	lastRun    queue.Run
 }
 
-func (s *scanner) isFull() bool { return len(s.Runs) >= queue.ScanRunsMax }
+func (s *scanner) isFull() bool { return len(s.Runs) >= s.runsMax || s.backlog >= s.backlogMax }
 
 func (s *scanner) addMessages(m *fetch.Messages) {
 	for b, frames := range m.Batches {
-		if frames == nil {
+		if frames == nil && !s.isFull() {
 			s.addRecords(b)
 		}
 		for it := batch.FramesIn(frames); it.Next() && !s.isFull(); {

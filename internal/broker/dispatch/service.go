@@ -54,6 +54,8 @@ type Service struct {
 	stop    context.CancelFunc
 	exports exports
 
+	scannedRuns atomic.Int64 // see scannedRunsMax
+
 	mu          sync.Mutex // also guards the dispatchers and their calls
 	dispatchers map[key]*dispatcher
 	receives    uint64

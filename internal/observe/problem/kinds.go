@@ -28,7 +28,7 @@ const (
 	checkStore  = "galgo backup status shows the attempts, and galgo store check tests the store"
 	renew       = "replace its files; the node needs no restart"
 	seeMoves    = "galgo cluster moves says what each waits for"
-	shrinkQueue = "retry or discard its dead letters, or add partitions for new messages; galgo queue get shows what it holds"
+	shrinkQueue = "galgo queue get shows what it holds; let workers finish that, retry or discard dead letters, or delete unused queues, which share its memory"
 )
 
 var (
