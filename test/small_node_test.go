@@ -58,6 +58,7 @@ func TestLoadsInLittleMemory(t *testing.T) {
 	testenv.Long(t)
 	loads := map[string]func(*smallNodes){
 		"queue":      func(r *smallNodes) { growQueue(r.release, 2) },
+		"queues":     createManyQueues,
 		"readers":    func(r *smallNodes) { readSlowly(r.release) },
 		"producers":  func(r *smallNodes) { produceInAllSizes(r.release) },
 		"kafka":      exchangeLargeMessages(kafkaClients(kgo.NoCompression()), incompressible),
@@ -158,6 +159,40 @@ func growQueue(r *release, jobsPerKey int) {
 			r.check(c.Queue("s.t", "q").Acknowledge(ctx, acks))
 			left -= len(jobs)
 		}
+	}
+}
+
+// createManyQueues creates ordered queues on a backlog until the node refuses one, and then has a worker at the last.
+func createManyQueues(r *smallNodes) {
+	const partitions, jobs = 100, 400_000
+	ctx, c := r.t.Context(), r.dial(0)
+	r.eventually(0, fmt.Sprint("topic create s.t --partitions ", partitions), "")
+	k, err := kgo.NewClient(kgo.SeedBrokers(r.kafka...), kgo.DefaultProduceTopic("s.t"))
+	r.check(err)
+	defer k.Close()
+	records := make([]*kgo.Record, jobs)
+	for i := range records {
+		records[i] = kgo.KeyStringRecord(fmt.Sprint(i), "job")
+	}
+	r.check(k.ProduceSync(ctx, records...).FirstErr())
+	queues := 0
+	for ; ; queues++ {
+		out, status := r.run(0, fmt.Sprintf("queue create s.t q%d --ordered", queues))
+		if status != 0 && strings.Contains(out, "queue_partitions") {
+			break
+		}
+		if status != 0 {
+			r.t.Fatal(out)
+		}
+	}
+	r.t.Logf("the node has taken %d queues", queues)
+	r.eventually(0, fmt.Sprintf("queue jobs s.t q%d --count 1", queues-1), "") // It waits for the scans ahead.
+	last := c.Queue("s.t", fmt.Sprint("q", queues-1))
+	for left := 10_000; left > 0; {
+		got, err := last.Receive(ctx, client.ReceiveOptions{Max: 500, Wait: time.Second})
+		r.check(err)
+		r.check(last.Acknowledge(ctx, client.AckAll(got, client.AckAccept)))
+		left -= len(got)
 	}
 }
 

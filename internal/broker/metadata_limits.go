@@ -26,6 +26,8 @@ func (b *Broker) metadataLimits() (all []limits.Limit) {
 	}
 	if most := b.options.PartitionsMax; most > 0 {
 		all = append(all, limits.Limit{Name: metadata.LimitPartitions, Used: uint64(view.Counts().Partitions), Max: uint64(most)})
+		used, _ := view.QueuePartitions(schema.Actor{})
+		all = append(all, limits.Limit{Name: metadata.LimitQueuePartitions, Used: uint64(used), Max: uint64(metadata.QueuePartitionsMax(most))})
 	}
 	return all
 }

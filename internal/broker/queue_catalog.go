@@ -154,12 +154,31 @@ func (a *queueAlteration) try(ctx context.Context) galgo.Code {
 	if a.refusal = view.CheckQueueChange(a.who.Actor, change); a.refusal != nil {
 		return galgo.CodeOK
 	}
+	a.refusal = a.checkPartitions(view)
+	if a.refusal != nil {
+		c.broker.limits.Refused(metadata.LimitQueuePartitions, slog.Uint64("user", uint64(a.who.Actor.User)))
+		return galgo.CodeOK
+	}
 	_, code := proposeAs(ctx, c, a.who, ChangeOf(schema.OperationAlterQueue, *change))
+	if code == galgo.CodeTooManyPartitions { // Another queue has taken the room, or the primary has less memory than this node.
+		a.refusal = galgo.Errorf(galgo.CodeTooManyConsumerGroups, "cannot create queue %q, because the cluster has reached the limit %s; delete unused queues, or give the nodes more memory", change.Name, metadata.LimitQueuePartitions)
+		return galgo.CodeOK
+	}
 	a.inDoubt = a.inDoubt || code == galgo.CodeTransientNotCommitted
 	if a.committed = code == galgo.CodeOK; a.committed && !c.Refresh(ctx) {
 		return galgo.CodeTransientNotAccepted
 	}
 	return code
+}
+
+// checkPartitions follows CheckQueueChange, which has found the topic.
+func (a *queueAlteration) checkPartitions(view *metadata.View) error {
+	most := a.conn.broker.options.PartitionsMax
+	if a.change.Action != queues.Create || most == 0 {
+		return nil
+	}
+	t, _ := view.Topic(galgo.NumericID(a.change.Stream), galgo.NumericID(a.change.Topic))
+	return view.CheckQueuePartitions(a.who.Actor, t, most)
 }
 
 func (a *queueAlteration) reportRefusal() {

@@ -10,22 +10,34 @@ import (
 // memory of the nodes, so the primary checks it before an operation enters the log, and Apply does not.
 const LimitPartitions = "partitions"
 
-// AdmitPartitions checks an admitted operation against the limit on all partitions
-// (LimitPartitions), and returns false if the operation would exceed it. For a bundle it rejects
-// only the parts that would exceed it, and returns the new body.
+// AdmitPartitions checks an admitted operation against the limit on all partitions (LimitPartitions) and the one that follows
+// from it (LimitQueuePartitions), and returns false if the operation would exceed either. For a bundle it rejects only the parts
+// that would, and returns the new body.
 func (v *View) AdmitPartitions(op schema.Operation, body []byte, limit int) (_ []byte, ok bool) {
-	free := limit - cow.Len(v.s.catalog.partitions)
-	if op != schema.OperationBundle {
-		return body, v.addedPartitions(op, body) <= max(free, 0)
+	free, admittedForQueues := limit-cow.Len(v.s.catalog.partitions), 0
+	admit := func(op schema.Operation, body []byte) bool {
+		added, forQueues := v.addedPartitions(op, body), v.addedQueuePartitions(op, body)
+		if forQueues > 0 {
+			used, _ := v.QueuePartitions(schema.Actor{})
+			if used+admittedForQueues+forQueues > QueuePartitionsMax(limit) {
+				return false
+			}
+		}
+		if added > max(free, 0) {
+			return false
+		}
+		free, admittedForQueues = free-added, admittedForQueues+forQueues
+		return true
 	}
-	if free >= schema.BundleMax*PartitionsPerRequestMax {
+	if op != schema.OperationBundle {
+		return body, admit(op, body)
+	}
+	if free >= schema.BundleMax*PartitionsPerRequestMax && v.Queues().Len() == 0 {
 		return body, true
 	}
 	parts, _ := decodeLoggedBundle(body)
 	for i, p := range parts {
-		if added := v.addedPartitions(p.Operation, p.Body); added <= max(free, 0) {
-			free -= added
-		} else {
+		if !admit(p.Operation, p.Body) {
 			parts[i].Code, parts[i].Body = galgo.CodeTooManyPartitions, nil
 		}
 	}

@@ -28,7 +28,7 @@ func Refusal(code galgo.Code, name string) error {
 		}
 		return galgo.Errorf(code, "%.249q is not a valid topic name: want 1 to %d of a-z A-Z 0-9 . _ - that do not begin with %s", name, topicname.Max, topicname.EscapedMark)
 	case galgo.CodeTooManyPartitions: // The limit of a request was checked earlier, so this is that of the cluster.
-		return galgo.Errorf(code, "topic %.249q: the cluster has reached the limit %s; delete topics, or see metadata.partitions_max", name, metadata.LimitPartitions)
+		return galgo.Errorf(code, "topic %.249q: the cluster has reached the limit %s, or %s if the topic has queues; delete topics or queues, or see metadata.partitions_max", name, metadata.LimitPartitions, metadata.LimitQueuePartitions)
 	case galgo.CodeJobsUnfinished:
 		return galgo.Errorf(code, "topic %.249q: %s; %s", name, code.Text(), broker.JobsUnfinishedAdvice)
 	case galgo.CodeTopicProtected:
