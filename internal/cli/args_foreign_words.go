@@ -54,7 +54,7 @@ const (
 	hintOptions   = "galgo topic create and update take --retention, --max-topic-size, --compact and --set KEY=VALUE, also with Kafka's configs."
 	hintPlaces    = "galgo consume takes --from and --to, each with start, end, a time or an offset."
 	hintSubjects  = "A topic is what NATS calls a stream with one subject: galgo topic create STREAM.TOPIC."
-	hintCopy      = "galgo consume FROM --to end --output json | galgo topic import TO"
+	hintCopy      = "galgo topic export FROM | galgo topic import TO"
 	hintReset     = "Without the current password, use galgo user reset-password USER."
 	hintSubaction = "The action is a subcommand, as in galgo topic list."
 )

@@ -82,6 +82,13 @@ type valueDecoder struct {
 	warning string // the last that a value has had
 }
 
+// newClusterDecoder returns one that has no other schemas than those of useCluster.
+func newClusterDecoder(e *env) *valueDecoder {
+	schemas := payload.New()
+	schemas.RequireSchema = true
+	return &valueDecoder{e: e, decoder: payload.Decoder{Schemas: schemas}, warned: map[string]bool{}}
+}
+
 // useCluster adds the registry of the cluster.
 func (v *valueDecoder) useCluster(c *client.Client) {
 	if v == nil {
@@ -89,8 +96,12 @@ func (v *valueDecoder) useCluster(c *client.Client) {
 	}
 	v.decoder.Cluster.Lookup = func(ctx context.Context, ref payload.Ref) (payload.Found, error) {
 		found, err := c.Admin().Schemas().OfRecord(ctx, client.RecordSchemaRequest(ref))
+		code, _ := galgo.CodeOf(err)
+		if code == galgo.CodeInvalidCommand { // Apache Iggy has no registry, and its binary values may begin with a zero too.
+			return payload.Found{}, nil
+		}
 		if found.Schema == nil {
-			if v.foreign == nil && !ref.IsKey && max(ref.ID, 1) <= found.LastID {
+			if v.foreign == nil && !ref.IsKey && !ref.IsEmpty() && max(ref.ID, 1) <= found.LastID {
 				v.foreign = &ref
 			}
 			return payload.Found{LastID: found.LastID, Expected: found.Expected}, err

@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"galgo"
 )
 
 func TestConsumeDecodesWithFiles(t *testing.T) {
@@ -72,4 +74,22 @@ func TestConsumeDecodesKeys(t *testing.T) {
 		t.Errorf("the key is not decoded in %s", line)
 	}
 	mustRun(t, environ, line, "topic", "import", "s.t", "-", "--append")
+}
+
+func TestAValueThatBeginsLikeAnEncodedOneNeedsItsSchema(t *testing.T) {
+	t.Parallel()
+	x := newCopying(t)
+	x.register("s.other-value", `"long"`)
+	header := fields(galgo.StringValue("__value_schema_id"), galgo.RawValue([]byte{1, 2}))
+	x.fill(0, galgo.Message{Payload: []byte("\x00\x00\x00")}, galgo.Message{Payload: []byte("\x00\x00\x00\x00\x00\x06ada\x0a")},
+		galgo.Message{Payload: []byte("\x06ada\x0a"), UserHeaders: header}, galgo.Message{Payload: []byte("text")}, galgo.Message{Payload: []byte(salary)}, galgo.Message{})
+	if r := x.must("consume s.from --to end"); r.stderr != "" {
+		t.Errorf("without a subject the values are bytes, but consume says %s", r.stderr)
+	}
+	x.register("s.from-value", salarySchema)
+	x.pipe("", "consume s.from --to end", ExitError, "values that could not be decoded: 3")
+	x.must("queue create s.from q --attempts 1")
+	if r := run(strings.Fields("work s.from --queue q --drain -- printenv JOB_OFFSET"), x.environ, ""); r.stdout != "3\n4\n5\n" {
+		t.Errorf("the worker has run the offsets %q, want 3 to 5: %s", r.stdout, r.stderr)
+	}
 }

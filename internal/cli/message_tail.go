@@ -131,8 +131,7 @@ func (p *tailPrinter) useSchemas(ctx context.Context, e *env, c *client.Client, 
 		}
 		p.topic = ref.Name
 	}
-	p.values = &valueDecoder{e: e, decoder: payload.Decoder{Schemas: payload.New()}, warned: map[string]bool{}}
-	p.values.decoder.RequireSchema = true
+	p.values = newClusterDecoder(e)
 	p.values.useCluster(c)
 	return nil
 }

@@ -116,7 +116,7 @@ func TestJSONInJSONOut(t *testing.T) {
 	// The bytes survive a copy. The other topic has no such ids, which may therefore be another registry's.
 	must(t, environ, "topic create s.copy")
 	registerText(t, environ, "s.copy-value", `"int"`)
-	mustRun(t, environ, must(t, environ, "consume s.avro --to end -o json").stdout, "topic", "import", "s.copy", "-")
+	mustRun(t, environ, must(t, environ, "consume s.avro --to end -o json").stdout, "topic", "import", "s.copy", "-", "--without", "schemas")
 	wantExit(t, environ, "consume s.copy --to end", ExitError, "s.copy-value lacks")
 	wantExactly(t, environ, "consume s.copy --to end --raw", must(t, environ, "consume s.avro --to end --raw").stdout)
 }

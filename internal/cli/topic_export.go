@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"strings"
 
@@ -67,8 +68,9 @@ func (f *exportFlags) run(ctx context.Context, e *env, args []string) error {
 		if x.plan, err = planExport(ctx, x.topic); err != nil {
 			return err
 		}
-		x.meaning, err = newTopicMeaning(ctx, x.topic)
+		ref, err := c.FindTopicIn(ctx, stream, topic)
 		if err == nil {
+			x.meaning = newTopicMeaning(x.topic, ref.Name, newClusterDecoder(e))
 			x.plan.exportedProtection, err = x.meaning.protection(ctx)
 		}
 		switch {
@@ -117,10 +119,16 @@ func (p partitionRef) extent(ctx context.Context, details client.Partition) (r o
 		return r, err
 	case last.Unread() > 0 && first.Offset <= last.Offset:
 		return offsetRange{p.partition, first.Offset, last.Offset + 1, last.Time}, nil
-	case details.MessagesCount > 0:
+	case details.MessagesCount > 0 && !p.hidesAll(ctx):
 		return r, fmt.Errorf("partition %d has %s, but a poll returns no messages: try again, and see the server's log", p.partition, human.Count(details.MessagesCount, "message"))
 	}
 	return offsetRange{Partition: p.partition, First: last.End, End: last.End}, nil
+}
+
+// hidesAll reports whether the server confirms that readers get no message, as when all are of aborted or open transactions.
+func (p partitionRef) hidesAll(ctx context.Context) bool {
+	counts, err := p.count(ctx, client.OffsetRange{Partition: p.partition, To: math.MaxUint64})
+	return err == nil && counts[0].Messages == 0
 }
 
 type exporter struct {
@@ -262,7 +270,11 @@ func (x *exporter) writeSome(ctx context.Context, r *offsetRange) error {
 			return err
 		}
 	}
+	written := 0
 	for m := range b.Messages() {
+		if r.First == r.End { // A poll counts messages and not offsets, so after a gap it returns later ones too.
+			break
+		}
 		if m.ServerTimestamp > r.LastStored {
 			return newerMessage(r, m.Offset)
 		}
@@ -280,8 +292,9 @@ func (x *exporter) writeSome(ctx context.Context, r *offsetRange) error {
 			return err
 		}
 		r.First++
+		written++
 	}
-	x.progress.add(b.Len())
+	x.progress.add(written)
 	return nil
 }
 

@@ -17,7 +17,7 @@ type exportMarker struct {
 	Begin    *exportPlan  `json:"galgo_export,omitempty"`
 	Removed  *offsetRange `json:"galgo_export_removed,omitempty"`
 	Extended *offsetRange `json:"galgo_export_extended,omitempty"`
-	// Schema comes before the first message with its id.
+	// Schema comes before the first message that names it, and again before the first that it decodes, if that is a later one.
 	Schema *exportedSchema `json:"galgo_export_schema,omitempty"`
 	End    bool            `json:"galgo_export_end,omitempty"`
 }

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"uuid"
 
 	"galgo"
 	"galgo/client"
@@ -35,28 +36,36 @@ func (p *exportedProtection) denies(entry string) bool {
 	return slices.Contains(p.Denied, entry) || slices.Contains(p.Denied, principal)
 }
 
-// exportedSchema says what an id in the keys or the values means. One that the user may not read has no subject and no sum.
+// exportedSchema says what an id or a GUID in the keys or the values means. One that the user may not read has no subject and no sum.
 type exportedSchema struct {
-	ID      uint32 `json:"id"`
-	IsKey   bool   `json:"is_key,omitempty"`
-	Subject string `json:"subject"`
-	Version uint32 `json:"version"`
-	Sum     string `json:"sha256"` // of its type, its text and those that it imports
+	ID      uint32    `json:"id,omitempty"`
+	GUID    uuid.UUID `json:"guid,omitzero"`
+	IsKey   bool      `json:"is_key,omitempty"`
+	Subject string    `json:"subject"`
+	Version uint32    `json:"version"`
+	Sum     string    `json:"sha256"` // of its type, its text and those that it imports
+	// Decoded says that the topic's readers decode the next message by it. They ignore the ids of other topics.
+	Decoded bool `json:"decoded,omitempty"`
+}
+
+func (s *exportedSchema) ref() payload.Ref {
+	return payload.Ref{IsKey: s.IsKey, ID: s.ID, GUID: s.GUID}
 }
 
 // topicMeaning looks these up for one topic.
 type topicMeaning struct {
-	topic partitionRef
-	name  string
+	topic  partitionRef
+	name   string
+	reader *payload.Decoder
 
-	seen    map[payload.Ref]bool
+	seen    map[payload.Ref]*exportedSchema
 	lastID  uint32 // no schema has a higher one
 	decoder record.Decoder
 }
 
-func newTopicMeaning(ctx context.Context, topic partitionRef) (*topicMeaning, error) {
-	ref, err := topic.client.FindTopicIn(ctx, topic.stream, topic.topic)
-	return &topicMeaning{topic: topic, name: ref.Name, seen: map[payload.Ref]bool{}, lastID: math.MaxUint32}, err
+func newTopicMeaning(topic partitionRef, name string, values *valueDecoder) *topicMeaning {
+	values.useCluster(topic.client)
+	return &topicMeaning{topic: topic, name: name, reader: &values.decoder, seen: map[payload.Ref]*exportedSchema{}, lastID: math.MaxUint32}
 }
 
 // isHidden reports whether a server does not tell this user, or is Apache Iggy.
@@ -96,44 +105,72 @@ func (t *topicMeaning) protection(ctx context.Context) (p exportedProtection, _ 
 	return p, err
 }
 
-// schemaOf returns nil if the id means nothing.
+// schemaOf returns nil if the id or the GUID means nothing.
 func (t *topicMeaning) schemaOf(ctx context.Context, ref payload.Ref) (*exportedSchema, error) {
 	registry := t.topic.client.Admin().Schemas()
-	found, err := registry.OfRecord(ctx, client.RecordSchemaRequest{Topic: t.name, IsKey: ref.IsKey, ID: ref.ID})
+	found, err := registry.OfRecord(ctx, client.RecordSchemaRequest{Topic: t.name, IsKey: ref.IsKey, ID: ref.ID, GUID: ref.GUID})
 	if err == nil && found.Schema == nil {
 		t.lastID = found.LastID
+		if ref.ID == 0 { // A GUID is found in every subject.
+			return nil, nil
+		}
 		found.Schema = new(client.Schema)
 		*found.Schema, err = registry.ByID(ctx, ref.ID, "") // A deserializer takes the schema of any topic.
 	}
+	named := &exportedSchema{ID: ref.ID, GUID: ref.GUID, IsKey: ref.IsKey}
 	code, _ := galgo.CodeOf(err)
 	switch {
 	case code == galgo.CodeUnauthorized:
-		return &exportedSchema{ID: ref.ID, IsKey: ref.IsKey}, nil
+		return named, nil
 	case isHidden(err) || code == galgo.CodeResourceNotFound:
 		return nil, nil
 	case err != nil:
-		return nil, fmt.Errorf("look up the schema with the id %d: %w", ref.ID, err)
+		return nil, fmt.Errorf("look up the %v: %w", ref, err)
 	}
 	s, sum := found.Schema, sha256.New()
 	fmt.Fprintf(sum, "%q %q %q", s.Type, s.Text, s.Imports)
-	return &exportedSchema{ref.ID, ref.IsKey, s.Subject, s.Version, fmt.Sprintf("%x", sum.Sum(nil))}, nil
+	named.Subject, named.Version, named.Sum = s.Subject, s.Version, fmt.Sprintf("%x", sum.Sum(nil))
+	return named, nil
 }
 
-// newSchemasOf returns the schemas of a message that no earlier one has had.
-func (t *topicMeaning) newSchemasOf(ctx context.Context, m *galgo.Message) (schemas []exportedSchema, _ error) {
+// read returns what a reader of the topic makes of a key or a value. Its error is an outage of the registry.
+func (t *topicMeaning) read(ctx context.Context, r *galgo.Record, isKey bool) (payload.Decoded, error) {
+	decode := t.reader.Value
+	if isKey {
+		decode = t.reader.Key
+	}
+	d := decode(ctx, t.name, r)
+	if payload.IsOutage(d.Err) {
+		return d, d.Err
+	}
+	return d, ctx.Err()
+}
+
+// newSchemasOf returns the schemas of a message that no earlier one has had, or that have decoded none.
+func (t *topicMeaning) newSchemasOf(ctx context.Context, m *galgo.Message) (schemas []exportedSchema, err error) {
 	var r galgo.Record
 	t.decoder.Decode(*m, &r)
 	for _, isKey := range []bool{true, false} {
 		ref := payload.RefIn(&r, isKey)
-		if ref.ID == 0 || ref.ID > t.lastID || t.seen[ref] {
+		s, seen := t.seen[ref]
+		if !seen && !ref.IsEmpty() && ref.ID <= t.lastID {
+			s, err = t.schemaOf(ctx, ref)
+			if err != nil {
+				return nil, err
+			}
+			t.seen[ref] = s
+		}
+		if s == nil || s.Decoded {
 			continue
 		}
-		t.seen[ref] = true
-		s, err := t.schemaOf(ctx, ref)
-		if err != nil {
-			return nil, err
+		if s.Sum != "" {
+			d, err := t.read(ctx, &r, isKey)
+			if err != nil {
+				return nil, err
+			}
+			s.Decoded = d.JSON != nil
 		}
-		if s != nil {
+		if !seen || s.Decoded {
 			schemas = append(schemas, *s)
 		}
 	}
@@ -171,23 +208,6 @@ func (m *importer) checkProtection(ctx context.Context, want exportedProtection)
 	case len(lacking) > 0 && !slices.Contains(m.without, client.MirrorDenials):
 		return fmt.Errorf("%s may not read the exported topic, and no denial that you can see keeps them from this one; run galgo acl add USER read --topic %s --deny for each, or give --without denials",
 			escape.Text(strings.Join(lacking, ", ")), topic)
-	}
-	return nil
-}
-
-func (m *importer) checkSchema(ctx context.Context, want *exportedSchema) error {
-	has, err := m.meaning.schemaOf(ctx, payload.Ref{ID: want.ID, IsKey: want.IsKey})
-	const remedy = "copy the schemas first with galgo schema copy, or give --without schemas"
-	switch {
-	case err != nil:
-		return err
-	case want.Sum == "":
-		return fmt.Errorf("the messages have the schema id %d, which their exporter may not read, so here it may mean another schema; export them as a user with the role viewer, or give --without schemas", want.ID)
-	case has == nil || has.Sum == "":
-		return fmt.Errorf("the messages have the schema id %d, version %d of subject %q, and you can read no such schema here; %s", want.ID, want.Version, want.Subject, remedy)
-	case has.Sum != want.Sum:
-		return fmt.Errorf("the messages have the schema id %d, version %d of subject %q, but here that is another schema, version %d of subject %q, so they would be read wrongly; %s",
-			want.ID, want.Version, want.Subject, has.Version, has.Subject, remedy)
 	}
 	return nil
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"galgo"
 	"galgo/client"
 	"galgo/client/galgotest"
@@ -220,4 +222,37 @@ func TestRetentionDuringExportAndImport(t *testing.T) {
 	x.must("topic import s to " + x.file)
 	x.wantCopy()
 	x.pipe(whole, "topic import s from --resume", ExitError, "already imported: offset 0 of partition 0 was removed")
+}
+
+func TestExportAmongAbortedTransactions(t *testing.T) {
+	r := newToolsRig(t, 1)
+	c := r.producer(kgo.TransactionalID("x"))
+	transact := func(visible string, transactions ...string) {
+		for _, words := range transactions {
+			noError(t, c.BeginTransaction())
+			r.send(c, 0, words)
+			noError(t, c.EndTransaction(t.Context(), words[0] != 'x'))
+		}
+		r.until("the commits are visible", func() bool { return r.values("") == visible })
+	}
+	transact("", "x")
+	must(t, r.environ, "topic export s.t")
+	transact("a b", "a", "x x", "b", "x")
+	whole := must(t, r.environ, "topic export s.t").stdout
+	first, _, _ := strings.Cut(whole, "\n")
+
+	// A poll counts messages, so it returns as many later ones as it has passed aborted ones.
+	transact("a b c d e", "c d e")
+	file := fileWithText(t, "export", first+"\n")
+	wantExit(t, r.environ, "topic export s.t --resume "+file, ExitOK, "complete: 2 messages")
+	if got := readFile(t, file); got != whole {
+		t.Errorf("with later messages the export is\n%swant\n%s", got, whole)
+	}
+
+	// After the purge, all offsets of the export are aborted.
+	must(t, r.environ, "topic purge s.t")
+	transact("f", "x x x x x x x x", "f")
+	if got := run(strings.Fields("topic export s.t --resume "+fileWithText(t, "export", first+"\n")), r.environ, ""); got.status == 0 {
+		t.Errorf("the purge is not detected: %s", got.stderr)
+	}
 }

@@ -38,7 +38,8 @@ It also reads the JSON of rpk topic consume and of kcat -J.
 With --by-key the key chooses the partition instead, as in galgo produce.
 A FILE is checked before anything is sent.
 The topic must exist, and be empty unless --append is given. It must have the
-schemas, the denials and the protection that an export names.
+schemas, the denials and the protection that an export names, and must decode a
+line with the member decoded to the same value.
 
 After any interruption, run it again with --resume and the same input. It reads
 what the topic has, and sends the rest.`,
@@ -102,7 +103,9 @@ type importer struct {
 	misplaced  uint64 // messages that are not in the partition of their key
 	progress   progressLines
 	meaning    *topicMeaning
-	merged     mergedKeys // only with --by-key, for a compacted topic
+	consumed   *topicMeaning     // with GALGO_SCHEMA_REGISTRY, which may have decoded printed lines, but no export
+	announced  []*exportedSchema // those that must decode the next message
+	merged     mergedKeys        // only with --by-key, for a compacted topic
 }
 
 // open finds where the import begins in each partition.
@@ -123,7 +126,12 @@ func (m *importer) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.keyHash, m.meaning = ref.KeyHash, &topicMeaning{topic: m.topic, name: ref.Name}
+	values, err := new(decodeFlags).decoder(m.e)
+	if err != nil {
+		return err
+	}
+	m.keyHash, m.meaning = ref.KeyHash, newTopicMeaning(m.topic, ref.Name, newClusterDecoder(m.e))
+	m.consumed = newTopicMeaning(m.topic, ref.Name, values)
 	if m.byKey {
 		if err := ref.KeyHash.CheckPlaces(ref.Partitions); err != nil {
 			return err
@@ -183,7 +191,7 @@ func (m *importer) readFile(ctx context.Context, name string) error {
 			if r.messages%sendBatchMessages == 0 {
 				checked.add(sendBatchMessages)
 			}
-			_, err := m.partitionOf(message)
+			_, err := m.partitionOf(ctx, message)
 			return errors.Join(err, ctx.Err())
 		})
 		if err != nil {
@@ -211,7 +219,7 @@ func (m *importer) read(ctx context.Context, name string, from io.Reader) error 
 		if r.plan != nil && r.messages == 1 && m.progress.total == 0 {
 			m.progress.total = 1 + r.plan.left()
 		}
-		p, err := m.partitionOf(message)
+		p, err := m.partitionOf(ctx, message)
 		if err != nil {
 			return err
 		}
@@ -250,12 +258,16 @@ func (m *importer) read(ctx context.Context, name string, from io.Reader) error 
 }
 
 // partitionOf returns the partition of a message, or the reason why the topic cannot take it.
-func (m *importer) partitionOf(message inputMessage) (*importedPartition, error) {
+func (m *importer) partitionOf(ctx context.Context, message inputMessage) (*importedPartition, error) {
 	if err := checkMessageSize(message.Message); err != nil {
 		return nil, fmt.Errorf("line %d: %w", message.number, err)
 	}
 	if err := m.merged.check(message); err != nil {
 		return nil, err
+	}
+	err := m.checkReadings(ctx, &message)
+	if err != nil {
+		return nil, fmt.Errorf("line %d: %w", message.number, err)
 	}
 	id, n := message.Partition, uint32(len(m.partitions))
 	switch {

@@ -199,6 +199,7 @@ func TestAnImportNeedsTheMeaningAndTheProtectionOfItsExport(t *testing.T) {
 	there.must("acl add intern read --topic s.to --deny --host 192.0.2.1")
 	there.pipe(export, "topic import s to", ExitError, "User:intern may not read the exported topic")
 	there.must("acl add intern read --topic s.to --deny")
+	register(there, "s.to-value", account+","+cents)
 	there.pipe(export, "topic import s to", ExitOK, "")
 
 	const elsewhere = "topic import s to --without protected,denials"

@@ -28,6 +28,8 @@ type Line struct {
 	galgo.Message
 	Key       []byte // nil if there is none
 	Partition uint32
+	// Decoded and DecodedKey are those members as they were written, or nil; see ReadingOf.
+	Decoded, DecodedKey []byte
 	// The line has these members. Zero is a valid value of each.
 	HasPartition, HasID, HasTime bool
 	KeyDropped                   bool // the headers are not a list, so they cannot hold the key
@@ -256,7 +258,11 @@ func (r *Reader) detail(name []byte, m *members) (err error) {
 			m.micros, err = parseMicros(text)
 			m.HasTime = true
 		}
-	case "topic", "time", "timestamp", "size", "placeholders", "decoded", "decoded_key": // They describe the message where it was read.
+	case "decoded":
+		m.Decoded, err = r.raw()
+	case "decoded_key":
+		m.DecodedKey, err = r.raw()
+	case "topic", "time", "timestamp", "size", "placeholders": // They describe the message where it was read.
 		err = r.d.Skip()
 	default:
 		if !bytes.HasPrefix(name, []byte(MarkerPrefix)) {

@@ -90,7 +90,17 @@ func (d *Decoder) Value(ctx context.Context, topic string, r *galgo.Record) Deco
 		return Decoded{Format: Unknown, Err: fmt.Errorf("the value seems to have %v, but neither the subject %s has it, nor is another schema registry or a schema file set", ref, ref.Subject())}
 	case d.registry != nil && cutLongID(r) != nil && !jsonscan.IsText(r.Value):
 		return Decoded{Format: Unknown, Err: errLongID}
-	case d.RequireSchema || jsonscan.IsText(r.Value) || !isMessage(r.Value):
+	case bytes.HasPrefix(r.Value, []byte{0}), r.Header(RefHeader(false)) != nil && !json.Valid(r.Value):
+		// No schema has this empty ref, so the lookup only tells whether the topic has a subject.
+		_, expected, err := d.inCluster(ctx, ref, r)
+		if err == nil && expected {
+			err = fmt.Errorf("the value begins with a zero byte or has the header %s, as those of the subject %s do, but its schema id is truncated or 0; correct its producer", RefHeader(false), ref.Subject())
+		}
+		if err != nil {
+			return Decoded{Format: Unknown, Err: err}
+		}
+	}
+	if d.RequireSchema || jsonscan.IsText(r.Value) || !isMessage(r.Value) {
 		return Decoded{}
 	}
 	return d.run(ctx, numbered{}, r.Value, false)
@@ -132,15 +142,7 @@ func (d *Decoder) byRegistry(ctx context.Context, ref Ref, body afterRef, r *gal
 			return missing, false
 		}
 	}
-	found, err := d.Cluster.find(ctx, ref)
-	expected = found.Expected
-	for _, ref.Topic = range originsOf(r) {
-		if found.Schema != nil || err != nil {
-			break
-		}
-		found, err = d.Cluster.findInOrigin(ctx, ref)
-		expected = expected || found.Expected
-	}
+	found, expected, err := d.inCluster(ctx, ref, r)
 	if err != nil {
 		return Decoded{Format: Unknown, Err: fmt.Errorf("%v: %w", ref, err)}, expected
 	}
@@ -153,6 +155,20 @@ func (d *Decoder) byRegistry(ctx context.Context, ref Ref, body afterRef, r *gal
 		return missing, expected
 	}
 	return decoded, expected
+}
+
+// inCluster looks in the subjects of the topic, and then in those of the topics that the record came from.
+func (d *Decoder) inCluster(ctx context.Context, ref Ref, r *galgo.Record) (_ Found, expected bool, _ error) {
+	found, err := d.Cluster.find(ctx, ref)
+	expected = found.Expected
+	for _, ref.Topic = range originsOf(r) {
+		if found.Schema != nil || err != nil {
+			break
+		}
+		found, err = d.Cluster.findInOrigin(ctx, ref)
+		expected = expected || found.Expected
+	}
+	return found, expected, err
 }
 
 // unlessAmbiguous returns what the other registry makes of a record, unless the topic's subject in the cluster has its id too.

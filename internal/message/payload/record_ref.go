@@ -29,6 +29,9 @@ func SubjectOf(topic string, isKey bool) string {
 // Subject chooses the context of the id.
 func (r Ref) Subject() string { return SubjectOf(r.Topic, r.IsKey) }
 
+// IsEmpty reports whether it has neither an id nor a GUID.
+func (r Ref) IsEmpty() bool { return r.ID == 0 && r.GUID == [16]byte{} }
+
 func (r Ref) String() string {
 	if r.ID == 0 {
 		return "schema GUID " + uuid.UUID(r.GUID).String()
@@ -75,7 +78,7 @@ func CutID(data []byte) (id uint32, guid [16]byte, rest []byte, ok bool) {
 	return 0, guid, nil, false
 }
 
-// RefIn returns how a record names the schema of its key or its value. It has no Topic, and is without an id and a GUID if it names none.
+// RefIn returns how a record names the schema of its key or its value. It has no Topic, and is empty if it names none.
 func RefIn(r *galgo.Record, isKey bool) Ref {
 	ref, data := Ref{IsKey: isKey}, r.Value
 	if isKey {

@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"galgo"
+	"galgo/client"
+	"galgo/internal/cli/escape"
+	"galgo/internal/message/messageline"
+	"galgo/internal/message/payload"
+)
+
+// What the readers of the source have decoded, those of this topic must decode alike.
+
+// checkSchema compares what an id or a GUID means in the export and in this cluster.
+func (m *importer) checkSchema(ctx context.Context, want *exportedSchema) error {
+	ref := want.ref()
+	has, err := m.meaning.schemaOf(ctx, ref)
+	const remedy = "copy the schemas first with galgo schema copy, or give --without schemas"
+	switch {
+	case err != nil:
+		return err
+	case want.Sum == "":
+		return fmt.Errorf("the messages have the %v, which their exporter may not read, so here it may mean another schema; export them as a user with the role viewer, or give --without schemas", ref)
+	case has == nil || has.Sum == "":
+		return fmt.Errorf("the messages have the %v, version %d of subject %q, and you can read no such schema here; %s", ref, want.Version, want.Subject, remedy)
+	case has.Sum != want.Sum:
+		return fmt.Errorf("the messages have the %v, version %d of subject %q, but here that is another schema, version %d of subject %q, so they would be read wrongly; %s",
+			ref, want.Version, want.Subject, has.Version, has.Subject, remedy)
+	case want.Decoded:
+		m.announced = append(m.announced, want)
+	}
+	return nil
+}
+
+// checkReadings decodes a message as this topic's readers would, if its line or a marker before it says that those of the source did.
+func (m *importer) checkReadings(ctx context.Context, message *inputMessage) error {
+	announced := m.announced
+	m.announced = nil
+	if announced == nil && message.Decoded == nil && message.DecodedKey == nil || slices.Contains(m.without, client.MirrorSchemas) {
+		return nil
+	}
+	var r galgo.Record
+	m.meaning.decoder.Decode(message.Message, &r)
+	for i, member := range [][]byte{message.DecodedKey, message.Decoded} {
+		ref := payload.RefIn(&r, i == 0)
+		printed, isPrinted := messageline.ReadingOf(member)
+		// A value that names no schema was decoded by a file, and means the same in any topic.
+		if ref.IsEmpty() || !isPrinted && !slices.ContainsFunc(announced, func(s *exportedSchema) bool { return s.ref() == ref }) {
+			continue
+		}
+		meaning := m.meaning
+		if isPrinted {
+			meaning = m.consumed
+		}
+		got, err := meaning.read(ctx, &r, ref.IsKey)
+		ref.Topic = m.meaning.name
+		switch {
+		case err != nil:
+			return err
+		case got.JSON == nil && !isPrinted:
+			return m.lacksSubject(ctx, ref)
+		case got.JSON == nil:
+			return fmt.Errorf("the message was decoded by its %v, and here it would not be; give the subject that schema under that id, with galgo schema register %s FILE or galgo schema copy, or give --without schemas",
+				ref, shellWord(ref.Subject()))
+		case isPrinted && !printed.Matches(&got):
+			return fmt.Errorf("the message was read as %.200s, but here it would be read as %.200s, because its %v is another schema; copy the schemas first with galgo schema copy, or give --without schemas",
+				escape.Text(printed.Schema+" "+string(printed.JSON)), escape.Text(got.Schema+" "+string(got.JSON)), ref)
+		}
+	}
+	return nil
+}
+
+// lacksSubject is the error for a schema that the cluster has, but not for this topic. The import does not register it,
+// because that would also change how the topic's producers encode.
+func (m *importer) lacksSubject(ctx context.Context, ref payload.Ref) error {
+	s, err := m.topic.client.Admin().Schemas().ByID(ctx, ref.ID, ref.Subject())
+	if err != nil {
+		return fmt.Errorf("the readers of this topic would not decode the %v: %w", ref, err)
+	}
+	register := fmt.Sprintf("galgo schema register %s - --type %s", shellWord(ref.Subject()), strings.ToLower(s.Type))
+	for _, r := range s.References {
+		register += " --reference " + shellWord(fmt.Sprintf("%s=%s@%d", r.Name, r.Subject, r.Version))
+	}
+	return fmt.Errorf("the subject %s lacks the %v, version %d of subject %q, so readers would not decode the messages; run galgo schema show --id %d | %s, or give --without schemas",
+		ref.Subject(), ref, s.Version, s.Subject, ref.ID, escape.Text(register))
+}

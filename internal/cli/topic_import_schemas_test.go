@@ -1,0 +1,93 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+	"uuid"
+
+	"galgo"
+	"galgo/client"
+)
+
+const (
+	salarySchema = `{"type":"record","name":"Row","fields":[{"name":"who","type":"string"},{"name":"eur","type":"long"}]}`
+	staffSchema  = `{"type":"record","name":"Row","fields":[{"name":"dept","type":"string"},{"name":"age","type":"long"}]}`
+	salary       = `{"who":"ada","eur":5}`
+)
+
+func (x *copying) register(subject, avro string) client.SchemaVersion {
+	x.Helper()
+	v, err := x.client.Admin().Schemas().Register(x.Context(), client.SchemaProposal{Subject: subject, Type: "AVRO", Text: avro})
+	noError(x.T, err)
+	return v
+}
+
+func (x *copying) wantNothingImported() {
+	x.Helper()
+	if got := x.messages("to"); len(got) != 0 {
+		x.Fatalf("refused imports have left %q", got)
+	}
+}
+
+func TestAnImportNeedsTheSubjectsOfItsTopic(t *testing.T) {
+	t.Parallel()
+	x := newCopying(t)
+	x.register("s.from-value", salarySchema)
+	x.register("s.from-key", `"string"`)
+	x.register("common", salarySchema)                          // which readers ignore, because the record has another name
+	x.fill(0, galgo.Message{Payload: []byte{0, 0, 0, 0, 1, 9}}) // The first value with the id does not fit it.
+	x.pipe(salary, "produce s.from --key k --partition 0", ExitOK, "")
+	x.must("topic export s from " + x.file)
+	for _, mend := range [][2]string{{"schema show --id 2", "schema register s.to-key - --type avro"}, {"schema show --id 1", "schema register s.to-value - --type avro"}} {
+		x.pipe("", "topic import s to "+x.file, ExitError, "galgo "+mend[0]+" | galgo "+mend[1])
+		x.wantNothingImported()
+		x.pipe(x.must(mend[0]).stdout, mend[1], ExitOK, "")
+	}
+	x.must("topic import s to " + x.file)
+	x.wantCopy()
+	wantOutput(t, x.environ, "consume s.to --from -1 --to end --format %k=%v", `"k"=`+salary)
+}
+
+func TestAnImportNeedsNoSubjectForNumbersThatLookLikeIDs(t *testing.T) {
+	t.Parallel()
+	x := newCopying(t)
+	x.register("s.other-value", `"long"`)
+	x.fill(0, galgo.Message{Payload: []byte{0, 0, 0, 0, 1, 2}})
+	x.pipe(x.must("topic export s from").stdout, "topic import s to", ExitOK, "")
+	x.wantCopy()
+}
+
+func TestAnImportNeedsTheSchemaThatAHeaderNames(t *testing.T) {
+	t.Parallel()
+	there, here := newCopying(t), newCopying(t)
+	guid := uuid.MustParse(there.register("s.from-value", salarySchema).GUID)
+	there.fill(0, galgo.Message{Payload: []byte("\x06ada\x0a"), UserHeaders: fields(galgo.StringValue("__value_schema_id"), galgo.RawValue(append([]byte{1}, guid[:]...)))})
+	export := there.must("topic export s from").stdout
+	here.register("s.other-value", staffSchema) // takes the id, which does not matter to a GUID
+	here.pipe(export, "topic import s to", ExitError, "schema GUID "+guid.String())
+	here.wantNothingImported()
+	here.register("s.to-value", salarySchema)
+	here.pipe(export, "topic import s to", ExitOK, "")
+	wantOutput(t, here.environ, "consume s.to --to end", salary)
+}
+
+func TestAnImportReadsLinesAsTheyWerePrinted(t *testing.T) {
+	t.Parallel()
+	there, here := newCopying(t), newCopying(t)
+	there.register("s.from-value", salarySchema)
+	there.pipe(salary, "produce s.from", ExitOK, "")
+	here.register("s.to-value", staffSchema)
+	line := there.must("consume s.from --to end -o json").stdout
+	here.pipe(line, "topic import s to", ExitError, `here it would be read as Row {"dept":"ada","age":5}`)
+	here.wantNothingImported()
+	there.pipe(line, "topic import s to", ExitError, "galgo schema register s.to-value")
+	there.wantNothingImported()
+	here.pipe(line, "topic import s to --without schemas", ExitOK, "")
+	there.register("s.to-value", salarySchema)
+	there.pipe(strings.Replace(line, salary, `{"eur": 5.0, "who": "ada"}`, 1), "topic import s to", ExitOK, "") // as jq may write it
+	there.wantCopy()
+
+	there.register("s.from-key", `"string"`)
+	there.pipe(salary, "produce s.from --key k", ExitOK, "")
+	there.pipe(there.must("consume s.from --to end --key k -o json").stdout, "topic import s to --append", ExitError, "galgo schema register s.to-key")
+}
