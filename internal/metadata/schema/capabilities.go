@@ -65,6 +65,7 @@ var (
 	WholeCopies     = since(Level7, "a mirror or a restore that carries the protection of topics, and a mirror of large queues")
 	CopiedLosses    = since(Level7, "a mirror whose copy knows which messages only a queue has kept")
 	RestoredLosses  = since(Level7, "a backup that knows which messages only a queue has kept")
+	QueueFloors     = since(Level7, "a floor below 64 KiB for a queue that exceeds its share of the memory")
 	OneRetention    = since(Level7, "a limit of retention that means the same under each of its names")
 )
 

@@ -60,6 +60,8 @@ type Config struct {
 	// AwaitsRaise reports whether the cluster is below the feature level that this release serves. The shard then proposes
 	// nothing, and leaves no file that an earlier release could not handle. It runs on any goroutine, and may be nil.
 	AwaitsRaise func() bool
+	// KnowsFloors reports whether all nodes can apply queue.Op.Floor. One of 0.5.0 would take such an op as not crowded. It may be nil.
+	KnowsFloors func() bool
 
 	// ResumedMax, unless 0, overrides the number of groups that wake together, so that a simulation
 	// reaches it.

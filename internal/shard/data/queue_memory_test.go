@@ -64,7 +64,7 @@ func TestManyQueuesStayWithinTheLimit(t *testing.T) {
 			s := newQueuedShard(t, "")
 			s.cfg.QueueBytes, s.rule.Queues, s.revision = limit, queuesOfUsers{}, 1
 			g, log, now := s.groups.byID[1], &queue.Log{End: 1 << 40}, int64(0)
-			s.cfg.Clocks = func() (int64, int64) { return 1e6, now }
+			s.cfg.Clocks, s.cfg.KnowsFloors = func() (int64, int64) { return 1e6, now }, func() bool { return true }
 			run := func(id uint32, step queue.Step, scans bool) queue.Result {
 				op := &queue.Op{Queue: id, Rules: queue.Rules{LeasedMax: queue.LeasedMax, Order: c.order}, Steps: []queue.Step{step}}
 				op.Scan.From = s.m.Queues.Status(id).Next
@@ -116,5 +116,23 @@ func TestManyQueuesStayWithinTheLimit(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestNoOpHasAFloorUntilAllNodesKnowIt(t *testing.T) {
+	for _, known := range []bool{false, true} {
+		s := newQueuedShard(t, "")
+		s.cfg.QueueBytes, s.rule.Queues, s.revision = 1, queuesOfUsers{}, 1
+		s.cfg.Clocks, s.cfg.KnowsFloors = func() (int64, int64) { return 1e6, 0 }, func() bool { return known }
+		g, log := s.groups.byID[1], &queue.Log{End: 1}
+		for id := range uint32(100) {
+			s.m.Queues.Apply(&queue.Op{Queue: id, Steps: []queue.Step{{Action: queue.Start}}}, log)
+		}
+		s.queueMemory.resize(g, queueUsage{bytes: 100, count: s.m.Queues.Len()})
+		op := &queue.Op{Queue: 99, Steps: []queue.Step{{Action: queue.Take, Count: 1}}}
+		s.queueOps.admit(g, op, log)
+		if !op.Crowded || (op.Floor != 0) != known {
+			t.Errorf("all nodes know floors: %v; the op is crowded: %v, with the floor %d", known, op.Crowded, op.Floor)
+		}
 	}
 }
