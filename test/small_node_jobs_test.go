@@ -252,6 +252,7 @@ func TestJobsInLittleMemory(t *testing.T) {
 	r.runOnce("restore --topic s."+l.topic()+" --as copy", "topic update s."+l.topic()+" --set segment.ms=1000 --local-retention 1s", "backup create")
 	r.moveTo(true, l.topic())
 	r.readAll(l, iggyClients)
+	r.eventually(0, "topic get s."+mirrored.topic(), "") // The mirror adds no topic to a stream during a restore there.
 	r.readAll(mirrored, iggyClients)
 	r.readAll(sizedLoad{l.size, l.producers, l.each, l.producers}, func(r *smallNodes, node int, _ string, partition int) (func([]byte) error, func(int) ([]int, error)) {
 		return iggyClients(r, node, "copy", partition)
