@@ -182,6 +182,7 @@ func (m *importer) checkMarker(ctx context.Context) func(exportMarker) error {
 	return func(marker exportMarker) error {
 		switch {
 		case marker.Begin != nil:
+			m.isExport = true
 			return m.checkProtection(ctx, marker.Begin.exportedProtection)
 		case marker.Schema != nil && !slices.Contains(m.without, client.MirrorSchemas):
 			return m.checkSchema(ctx, marker.Schema)

@@ -105,6 +105,7 @@ type importer struct {
 	meaning    *topicMeaning
 	consumed   *topicMeaning     // with GALGO_SCHEMA_REGISTRY, which may have decoded printed lines, but no export
 	announced  []*exportedSchema // those that must decode the next message
+	isExport   bool              // the input has markers, and so says what its schemas mean if it can
 	merged     mergedKeys        // only with --by-key, for a compacted topic
 }
 

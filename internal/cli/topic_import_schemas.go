@@ -15,6 +15,9 @@ import (
 
 // What the readers of the source have decoded, those of this topic must decode alike.
 
+// idTakenRemedy does not name galgo schema copy, because no schema can get an id that another has.
+const idTakenRemedy = "that id is taken here, so send the decoded values with galgo produce, which encodes them for this cluster, or import into another cluster"
+
 // checkSchema compares what an id or a GUID means in the export and in this cluster.
 func (m *importer) checkSchema(ctx context.Context, want *exportedSchema) error {
 	ref := want.ref()
@@ -29,7 +32,7 @@ func (m *importer) checkSchema(ctx context.Context, want *exportedSchema) error 
 		return fmt.Errorf("the messages have the %v, version %d of subject %q, and you can read no such schema here; %s", ref, want.Version, want.Subject, remedy)
 	case has.Sum != want.Sum:
 		return fmt.Errorf("the messages have the %v, version %d of subject %q, but here that is another schema, version %d of subject %q, so they would be read wrongly; %s",
-			ref, want.Version, want.Subject, has.Version, has.Subject, remedy)
+			ref, want.Version, want.Subject, has.Version, has.Subject, idTakenRemedy)
 	case want.Decoded:
 		m.announced = append(m.announced, want)
 	}
@@ -37,10 +40,11 @@ func (m *importer) checkSchema(ctx context.Context, want *exportedSchema) error 
 }
 
 // checkReadings decodes a message as this topic's readers would, if its line or a marker before it says that those of the source did.
+// A line that does not say must have no id that they would decode.
 func (m *importer) checkReadings(ctx context.Context, message *inputMessage) error {
 	announced := m.announced
 	m.announced = nil
-	if announced == nil && message.Decoded == nil && message.DecodedKey == nil || slices.Contains(m.without, client.MirrorSchemas) {
+	if m.isExport && announced == nil && message.Decoded == nil && message.DecodedKey == nil || slices.Contains(m.without, client.MirrorSchemas) {
 		return nil
 	}
 	var r galgo.Record
@@ -49,7 +53,8 @@ func (m *importer) checkReadings(ctx context.Context, message *inputMessage) err
 		ref := payload.RefIn(&r, i == 0)
 		printed, isPrinted := messageline.ReadingOf(member)
 		// A value that names no schema was decoded by a file, and means the same in any topic.
-		if ref.IsEmpty() || !isPrinted && !slices.ContainsFunc(announced, func(s *exportedSchema) bool { return s.ref() == ref }) {
+		isUnexplained := !isPrinted && !m.isExport && ref.ID != 0
+		if ref.IsEmpty() || !isPrinted && !isUnexplained && !slices.ContainsFunc(announced, func(s *exportedSchema) bool { return s.ref() == ref }) {
 			continue
 		}
 		meaning := m.meaning
@@ -61,14 +66,17 @@ func (m *importer) checkReadings(ctx context.Context, message *inputMessage) err
 		switch {
 		case err != nil:
 			return err
+		case isUnexplained && got.JSON != nil:
+			return fmt.Errorf("the line does not say what its %v has meant, and here it may be another schema; copy with galgo topic export, or give --without schemas if the bytes were encoded for this cluster", ref)
+		case isUnexplained:
 		case got.JSON == nil && !isPrinted:
 			return m.lacksSubject(ctx, ref)
 		case got.JSON == nil:
 			return fmt.Errorf("the message was decoded by its %v, and here it would not be; give the subject that schema under that id, with galgo schema register %s FILE or galgo schema copy, or give --without schemas",
 				ref, shellWord(ref.Subject()))
 		case isPrinted && !printed.Matches(&got):
-			return fmt.Errorf("the message was read as %.200s, but here it would be read as %.200s, because its %v is another schema; copy the schemas first with galgo schema copy, or give --without schemas",
-				escape.Text(printed.Schema+" "+string(printed.JSON)), escape.Text(got.Schema+" "+string(got.JSON)), ref)
+			return fmt.Errorf("the message was read as %.200s, but here it would be read as %.200s, because its %v is another schema; %s",
+				escape.Text(printed.Schema+" "+string(printed.JSON)), escape.Text(got.Schema+" "+string(got.JSON)), ref, idTakenRemedy)
 		}
 	}
 	return nil

@@ -80,6 +80,8 @@ func TestAnImportReadsLinesAsTheyWerePrinted(t *testing.T) {
 	line := there.must("consume s.from --to end -o json").stdout
 	here.pipe(line, "topic import s to", ExitError, `here it would be read as Row {"dept":"ada","age":5}`)
 	here.wantNothingImported()
+	here.pipe(there.must("consume s.from --to end -o json --raw").stdout, "topic import s to", ExitError, "does not say what its")
+	here.wantNothingImported()
 	there.pipe(line, "topic import s to", ExitError, "galgo schema register s.to-value")
 	there.wantNothingImported()
 	here.pipe(line, "topic import s to --without schemas", ExitOK, "")

@@ -158,6 +158,10 @@ func partitionCreate(ctx context.Context, e *env, yes bool, args []string) error
 			if err == nil {
 				e.say(done, argumentFor(topic), argumentFor(stream))
 			}
+			code, _ := galgo.CodeOf(err)
+			if code == galgo.CodeTooManyPartitions {
+				return withHint(err, "If the topic has queues, the limit queue_partitions counts too; delete unused queues, or give the nodes more memory.")
+			}
 			return err
 		})
 	})
