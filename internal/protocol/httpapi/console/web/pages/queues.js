@@ -68,7 +68,11 @@ function Warnings({ queue: { counts, settings, unavailable_partitions: missing }
   return [
     missing && warning(`This page lacks ${count(missing.length, 'partition')}`, 'The overview shows which nodes do not respond.'),
     settings.paused && warning('The queue is paused', 'Its workers get no jobs until you resume it.'),
-    counts?.full && warning('The queue is full, and begins no new messages', 'Let workers finish what it holds, retry or discard dead letters, or delete unused queues.'),
+    counts?.full &&
+      warning(
+        'The queue is full, and begins no new messages',
+        'Let workers finish what it holds, retry or discard dead letters, or delete unused queues.',
+      ),
     counts?.removed_at &&
       warning(
         `The queue has lost ${count(counts.removed, 'unfinished message')}`,
