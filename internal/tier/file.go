@@ -97,13 +97,7 @@ func (f *file) mapOf(ctx context.Context, u partition.Upload) (*archive.Map, err
 func (f *file) describe(ctx context.Context, series archive.SeriesID) (partition.Upload, *archive.Map, error) {
 	u := f.named(partition.Upload{Newest: math.MinInt64, Layout: f.Layout}, series)
 	var expander compression.Expander
-	m, err := f.computeMap(ctx, u.Layout, func(b batch.Batch) {
-		newest, err := expander.NewestTime(b)
-		if err != nil {
-			newest = math.MaxInt64 // A search by time then reads the segment, and reports the batch.
-		}
-		u.Newest = max(u.Newest, newest)
-	})
+	m, err := f.computeMap(ctx, u.Layout, func(b batch.Batch) { u.Newest = max(u.Newest, boundOfTimes(&expander, b)) })
 	if err == nil {
 		u.Sum, u.Pieces = m.Sum(), m.Pieces()
 	}
@@ -133,3 +127,16 @@ func (f *file) asSource(m *archive.Map) source {
 
 // contest has the replicas vote on all batches of the segment.
 func (f *file) contest() { f.Replicas.Contest(f.group, f.at, f.size()) }
+
+// boundOfTimes returns a time in ms that no message of a batch exceeds. The highest one makes every search by time read the
+// segment, which then also reports a batch that is corrupt.
+func boundOfTimes(expander *compression.Expander, b batch.Batch) int64 {
+	if b.IsCompressed() && buffer.IsOversize(b.PolledSize()) { // The node has no room to decompress it beside the upload.
+		return math.MaxInt64
+	}
+	newest, err := expander.NewestTime(b)
+	if err != nil {
+		return math.MaxInt64
+	}
+	return newest
+}
