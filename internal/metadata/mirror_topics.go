@@ -9,6 +9,7 @@ import (
 	"galgo/internal/api/topicname"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/mirrors"
+	"galgo/internal/metadata/schema"
 )
 
 // SourceTopic is a topic as the source of a mirror describes it.
@@ -206,8 +207,25 @@ func (s *state) openMirrored(mirror uint64, topics []mirrors.Closed) (changes []
 func (s *state) forgetMirrored(t *Topic) {
 	if e, ok := s.mirrors.ReadOnlyAt(t.Stream, t.ID); ok {
 		s.mirrors.RemoveTopic(e)
-		s.mirrors.MarkIncomplete(e.Mirror, s.applied)
+		s.markIncomplete(e.Mirror)
 	}
+}
+
+// markIncomplete keeps what the mirror's time has said about each copy. One that was complete must stop at a loss, where a first
+// copy merely begins later (M7).
+func (s *state) markIncomplete(mirror uint64) {
+	m, _ := s.mirrors.Get(mirror)
+	if m.CompleteAt > 0 && s.level.Has(schema.WholeCopies) {
+		for _, e := range slices.Collect(s.mirrors.Topics(mirror)) {
+			t, exists := s.topicOfMirror(e)
+			if exists && isFollowing(e) && t.CreatedAt <= m.CompleteAt {
+				noted := *e
+				noted.WasComplete = true
+				s.mirrors.PutTopic(noted)
+			}
+		}
+	}
+	s.mirrors.MarkIncomplete(mirror, s.applied)
 }
 
 // MirrorStopsInForce yields the reasons why a topic or its partitions are not copied.
@@ -255,7 +273,7 @@ func (s *state) hasStop(e *mirrors.Topic, reason mirrors.Reason) bool {
 // have been compacted only for a time (M24).
 func (s *state) recoverMirrors() {
 	for _, mirror := range slices.Collect(s.mirrors.All()) {
-		s.mirrors.MarkIncomplete(mirror.ID, s.applied)
+		s.markIncomplete(mirror.ID)
 	}
 	for e := range s.mirrors.ReadOnly() {
 		if t, _ := s.topicOfMirror(e); isFollowing(e) {

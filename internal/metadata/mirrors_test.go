@@ -173,6 +173,27 @@ func TestDeletedTopicIsCopiedAgainUntilItIsOpen(t *testing.T) {
 	}
 }
 
+func TestACopyRemembersThatItWasCompleteWhenAnotherIsDeleted(t *testing.T) {
+	for _, level := range []schema.Level{schema.Level6, schema.Level7} {
+		r := newMirrorRig(t)
+		r.raiseTo(level)
+		r.change(galgo.CodeOK, mirrors.Complete{Version: r.mirror().Version, At: r.local().CreatedAt})
+		for _, name := range []string{"s.later", "s.other"} {
+			put, _, err := r.m.View().PlanMirroredTopic(r.id, SourceTopic{Name: name, Firsts: []uint64{0}}, Defaults{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			r.change(galgo.CodeOK, put)
+		}
+		r.must(schema.OperationDeleteTopic, schema.TopicRequest{Stream: id(0), Topic: galgo.NamedID("other")}.Append(nil))
+		r.m = restored(t, r.m)
+		later, _ := r.m.s.mirrors.Topic(r.id, "s.later")
+		if r.mirror().CompleteAt != 0 || r.entry().WasComplete != (level == schema.Level7) || later.WasComplete {
+			t.Errorf("level %d: the mirror is complete at %d, with the copies %+v and %+v", level, r.mirror().CompleteAt, r.entry(), later)
+		}
+	}
+}
+
 func TestCopiedCommitsFollow(t *testing.T) {
 	r := newMirrorRig(t)
 	kept := mirrors.Commit{Name: "g", Group: 2, Offset: 3*epochOffsets + 9, Text: "x"}

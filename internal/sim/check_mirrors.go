@@ -127,7 +127,7 @@ func (c *mirrorCheck) noteComplete(t *topicAtSource, at uint64) {
 			continue
 		}
 		here, _ := c.view().PartitionOf(uint64(g.id))
-		if epoch+g.copy.createdAt <= int64(at) && (c.source.isGalgo || here.DeletedBelow > 0) {
+		if epoch+g.copy.createdAt <= int64(at) && (c.source.isGalgo || here.DeletedBelow > 0 || c.view().Level().Has(schema.WholeCopies)) {
 			g.copy.completeAt = c.source.now()
 		}
 	}

@@ -68,7 +68,7 @@ func FuzzOp(f *testing.F) {
 func sampleSection() []byte {
 	t := New()
 	t.Put(Mirror{"m", 7, 8, 1, 2, "c", true, false, schema.Actor{User: 2, Born: 3}, "s", "x", []ACLSum{{4}}, 3})
-	t.PutTopic(Topic{7, "t", [16]byte{5}, 1, 2, 9, Closing, Recreated, false, 6, true})
+	t.PutTopic(Topic{7, "t", [16]byte{5}, 1, 2, 9, Closing, Recreated, false, 6, true, false})
 	t.PutEnd(end)
 	t.PutStop(Stop{1, Expired, 2, 3, "d", 4})
 	return t.AppendSection(nil)

@@ -58,7 +58,8 @@ func (t *Table) AppendSection(b []byte) []byte {
 //	  16      added, end sum
 //	   1      phase       0: following; 1: closing; 2: open
 //	   1      gone        0, or the reason 1 or 2
-//	   2      lost, at point
+//	   1      flags       1: lost; from level 7, 2: was complete
+//	   1      at point
 //	   4  stops           count; each, ascending by group. An unreadable one may follow another of its group:
 //	  32    group, offset, to, accepted at
 //	   1    reason        1: deleted; 2: recreated; 3: truncated; 4: purged; 5: expired; 6: tombstones; 7: unreadable;
@@ -96,8 +97,20 @@ func (t *Table) DecodeSection(r *stored.Reader, hasPartition func(group uint64) 
 
 func appendTopic(b []byte, t *Topic) []byte {
 	b = le.AppendUint32(le.AppendUint32(append(stored.AppendName(b, t.Name), t.SourceID[:]...), t.Stream), t.Topic)
-	b = stored.AppendBool(append(stored.AppendUint64s(b, t.Added, t.EndSum), uint8(t.Phase), uint8(t.Gone)), t.Lost)
+	b = append(stored.AppendUint64s(b, t.Added, t.EndSum), uint8(t.Phase), uint8(t.Gone), t.flags())
 	return stored.AppendBool(b, t.AtPoint)
+}
+
+const flagLost, flagWasComplete = 1, 2
+
+func (t *Topic) flags() (flags uint8) {
+	if t.Lost {
+		flags |= flagLost
+	}
+	if t.WasComplete {
+		flags |= flagWasComplete
+	}
+	return flags
 }
 
 func (t *Table) decodeTopics(r *stored.Reader, mirror uint64) {
@@ -105,10 +118,12 @@ func (t *Table) decodeTopics(r *stored.Reader, mirror uint64) {
 	for range r.Count(TopicsMax, 1) {
 		e := Topic{
 			Mirror: mirror, Name: r.Name(1, galgo.NameMax), SourceID: r.Array16(), Stream: r.Uint32(), Topic: r.Uint32(),
-			Added: r.Uint64(), EndSum: r.Uint64(), Phase: Phase(r.Uint8()), Gone: readReason(r, Recreated), Lost: r.Bool(), AtPoint: r.Bool(),
+			Added: r.Uint64(), EndSum: r.Uint64(), Phase: Phase(r.Uint8()), Gone: readReason(r, Recreated),
 		}
-		if _, taken := t.ReadOnlyAt(e.Stream, e.Topic); e.Name <= before || e.Phase > Open || e.Phase != Open && taken {
-			r.Fail(stored.ErrCorrupt, "the mirrored topic %q is out of order, has an unknown phase, or has no topic of its own", e.Name)
+		flags := r.Uint8()
+		e.Lost, e.WasComplete, e.AtPoint = flags&flagLost != 0, flags&flagWasComplete != 0, r.Bool()
+		if _, taken := t.ReadOnlyAt(e.Stream, e.Topic); e.Name <= before || e.Phase > Open || flags != e.flags() || e.Phase != Open && taken {
+			r.Fail(stored.ErrCorrupt, "the mirrored topic %q is out of order, has an unknown phase or flag, or has no topic of its own", e.Name)
 			return
 		}
 		before = e.Name

@@ -91,6 +91,8 @@ type Topic struct {
 	EndSum uint64
 	// AtPoint means that its promotion hides all that is not in the point (M23).
 	AtPoint bool
+	// WasComplete is set when Mirror.CompleteAt, which has said so, is forgotten. It needs level 7.
+	WasComplete bool
 }
 
 // TopicRef tells a topic from earlier and later copies of the same name.
