@@ -218,11 +218,16 @@ func (s *state) markIncomplete(mirror uint64) {
 	if m.CompleteAt > 0 && s.level.Has(schema.WholeCopies) {
 		for _, e := range slices.Collect(s.mirrors.Topics(mirror)) {
 			t, exists := s.topicOfMirror(e)
-			if exists && isFollowing(e) && t.CreatedAt <= m.CompleteAt {
-				noted := *e
-				noted.WasComplete = true
-				s.mirrors.PutTopic(noted)
+			if !exists || !isFollowing(e) {
+				continue
 			}
+			noted := *e
+			for p := range s.catalog.Partitions(t) {
+				if p.CreatedAt <= m.CompleteAt {
+					noted.WereComplete = max(noted.WereComplete, p.ID+1)
+				}
+			}
+			s.mirrors.PutTopic(noted)
 		}
 	}
 	s.mirrors.MarkIncomplete(mirror, s.applied)

@@ -178,6 +178,7 @@ func TestACopyRemembersThatItWasCompleteWhenAnotherIsDeleted(t *testing.T) {
 		r := newMirrorRig(t)
 		r.raiseTo(level)
 		r.change(galgo.CodeOK, mirrors.Complete{Version: r.mirror().Version, At: r.local().CreatedAt})
+		r.follow("", 500, 3*epochOffsets+7, 0) // The third partition is later.
 		for _, name := range []string{"s.later", "s.other"} {
 			put, _, err := r.m.View().PlanMirroredTopic(r.id, SourceTopic{Name: name, Firsts: []uint64{0}}, Defaults{})
 			if err != nil {
@@ -188,7 +189,8 @@ func TestACopyRemembersThatItWasCompleteWhenAnotherIsDeleted(t *testing.T) {
 		r.must(schema.OperationDeleteTopic, schema.TopicRequest{Stream: id(0), Topic: galgo.NamedID("other")}.Append(nil))
 		r.m = restored(t, r.m)
 		later, _ := r.m.s.mirrors.Topic(r.id, "s.later")
-		if r.mirror().CompleteAt != 0 || r.entry().WasComplete != (level == schema.Level7) || later.WasComplete {
+		want := map[schema.Level]uint32{schema.Level7: 2}[level]
+		if r.mirror().CompleteAt != 0 || r.entry().WereComplete != want || later.WereComplete != 0 {
 			t.Errorf("level %d: the mirror is complete at %d, with the copies %+v and %+v", level, r.mirror().CompleteAt, r.entry(), later)
 		}
 	}

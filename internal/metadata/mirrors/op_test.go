@@ -68,7 +68,7 @@ func FuzzOp(f *testing.F) {
 func sampleSection() []byte {
 	t := New()
 	t.Put(Mirror{"m", 7, 8, 1, 2, "c", true, false, schema.Actor{User: 2, Born: 3}, "s", "x", []ACLSum{{4}}, 3})
-	t.PutTopic(Topic{7, "t", [16]byte{5}, 1, 2, 9, Closing, Recreated, false, 6, true, false})
+	t.PutTopic(Topic{7, "t", [16]byte{5}, 1, 2, 9, Closing, Recreated, false, 6, true, 0})
 	t.PutEnd(end)
 	t.PutStop(Stop{1, Expired, 2, 3, "d", 4})
 	return t.AppendSection(nil)
@@ -118,4 +118,13 @@ func FuzzSection(f *testing.F) {
 			t.Fatalf("%x encodes to %x, with the size %d", b, table.AppendSection(nil), table.Size())
 		}
 	})
+}
+
+func TestGoldenTopicThatWasComplete(t *testing.T) {
+	const want = "0174" + "05000000000000000000000000000000" + "0100000002000000" + "0900000000000000" + "0000000000000000" + "00000200" + "03000000"
+	topic := Topic{Name: "t", SourceID: [16]byte{5}, Stream: 1, Topic: 2, Added: 9, WereComplete: 3}
+	got := appendTopic(nil, &topic)
+	if hex.EncodeToString(got) != want || topic.size() != len(got) {
+		t.Errorf("got %x, counted as %d bytes, want %s", got, topic.size(), want)
+	}
 }

@@ -22,7 +22,7 @@ func (m *Mirror) size() int {
 	return 40 + 1 + 1 + len(m.Name) + 1 + len(m.ClusterID) + 1 + 12 + 4 + len(m.Settings) + 4 + len(m.Sealed) + 4 + 16*len(m.ACLs) + 4
 }
 
-func (t *Topic) size() int { return 1 + len(t.Name) + 16 + 8 + 16 + 4 }
+func (t *Topic) size() int { return 1 + len(t.Name) + 16 + 8 + 16 + 4 + 4*int(min(t.WereComplete, 1)) }
 func (s *Stop) size() int  { return 32 + 1 + 4 + len(s.Detail) }
 
 // AppendSection appends what DecodeSection reads.
@@ -58,8 +58,9 @@ func (t *Table) AppendSection(b []byte) []byte {
 //	  16      added, end sum
 //	   1      phase       0: following; 1: closing; 2: open
 //	   1      gone        0, or the reason 1 or 2
-//	   1      flags       1: lost; from level 7, 2: was complete
+//	   1      flags       1: lost; from level 7, 2: has the last field
 //	   1      at point
+//	   4      were complete  partitions, not 0
 //	   4  stops           count; each, ascending by group. An unreadable one may follow another of its group:
 //	  32    group, offset, to, accepted at
 //	   1    reason        1: deleted; 2: recreated; 3: truncated; 4: purged; 5: expired; 6: tombstones; 7: unreadable;
@@ -98,17 +99,21 @@ func (t *Table) DecodeSection(r *stored.Reader, hasPartition func(group uint64) 
 func appendTopic(b []byte, t *Topic) []byte {
 	b = le.AppendUint32(le.AppendUint32(append(stored.AppendName(b, t.Name), t.SourceID[:]...), t.Stream), t.Topic)
 	b = append(stored.AppendUint64s(b, t.Added, t.EndSum), uint8(t.Phase), uint8(t.Gone), t.flags())
-	return stored.AppendBool(b, t.AtPoint)
+	b = stored.AppendBool(b, t.AtPoint)
+	if t.WereComplete > 0 {
+		b = le.AppendUint32(b, t.WereComplete)
+	}
+	return b
 }
 
-const flagLost, flagWasComplete = 1, 2
+const flagLost, flagWereComplete = 1, 2
 
 func (t *Topic) flags() (flags uint8) {
 	if t.Lost {
 		flags |= flagLost
 	}
-	if t.WasComplete {
-		flags |= flagWasComplete
+	if t.WereComplete > 0 {
+		flags |= flagWereComplete
 	}
 	return flags
 }
@@ -121,7 +126,10 @@ func (t *Table) decodeTopics(r *stored.Reader, mirror uint64) {
 			Added: r.Uint64(), EndSum: r.Uint64(), Phase: Phase(r.Uint8()), Gone: readReason(r, Recreated),
 		}
 		flags := r.Uint8()
-		e.Lost, e.WasComplete, e.AtPoint = flags&flagLost != 0, flags&flagWasComplete != 0, r.Bool()
+		e.Lost, e.AtPoint = flags&flagLost != 0, r.Bool()
+		if flags&flagWereComplete != 0 {
+			e.WereComplete = r.Uint32()
+		}
 		if _, taken := t.ReadOnlyAt(e.Stream, e.Topic); e.Name <= before || e.Phase > Open || flags != e.flags() || e.Phase != Open && taken {
 			r.Fail(stored.ErrCorrupt, "the mirrored topic %q is out of order, has an unknown phase or flag, or has no topic of its own", e.Name)
 			return

@@ -91,8 +91,8 @@ type Topic struct {
 	EndSum uint64
 	// AtPoint means that its promotion hides all that is not in the point (M23).
 	AtPoint bool
-	// WasComplete is set when Mirror.CompleteAt, which has said so, is forgotten. It needs level 7.
-	WasComplete bool
+	// WereComplete counts the partitions that were complete when Mirror.CompleteAt was last forgotten. It is 0 below level 7.
+	WereComplete uint32
 }
 
 // TopicRef tells a topic from earlier and later copies of the same name.

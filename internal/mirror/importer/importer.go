@@ -164,7 +164,7 @@ func (im *Importer) findLed() {
 			c.rules.Store(rules)
 			c.trimmed.Store(p.DeletedBelow)
 			_, hasEnd := view.Mirrors().EndOf(p.Group) // The first three outlast the deletion of another topic, which makes the mirror incomplete.
-			c.inRound.Store(hasEnd || p.DeletedBelow > 0 || mirrored.WasComplete || p.CreatedAt <= m.CompleteAt)
+			c.inRound.Store(hasEnd || p.DeletedBelow > 0 || p.ID < mirrored.WereComplete || p.CreatedAt <= m.CompleteAt)
 			led = append(led, c)
 		}
 	}
