@@ -16,7 +16,7 @@ import (
 // What the readers of the source have decoded, those of this topic must decode alike.
 
 // idTakenRemedy does not name galgo schema copy, because no schema can get an id that another has.
-const idTakenRemedy = "that id is taken here, so send the decoded values with galgo produce, which encodes them for this cluster, or import into another cluster"
+const idTakenRemedy = "that id is taken here, so import into another cluster, or restore a backup of the topic; to copy only the values, pipe galgo consume into galgo produce, which encodes them anew"
 
 // checkSchema compares what an id or a GUID means in the export and in this cluster.
 func (m *importer) checkSchema(ctx context.Context, want *exportedSchema) error {
@@ -40,7 +40,7 @@ func (m *importer) checkSchema(ctx context.Context, want *exportedSchema) error 
 }
 
 // checkReadings decodes a message as this topic's readers would, if its line or a marker before it says that those of the source did.
-// A line that does not say must have no id that they would decode.
+// A line that does not say must have no id that they would look up.
 func (m *importer) checkReadings(ctx context.Context, message *inputMessage) error {
 	announced := m.announced
 	m.announced = nil
@@ -66,7 +66,7 @@ func (m *importer) checkReadings(ctx context.Context, message *inputMessage) err
 		switch {
 		case err != nil:
 			return err
-		case isUnexplained && got.JSON != nil:
+		case isUnexplained && (got.JSON != nil || got.Err != nil):
 			return fmt.Errorf("the line does not say what its %v has meant, and here it may be another schema; copy with galgo topic export, or give --without schemas if the bytes were encoded for this cluster", ref)
 		case isUnexplained:
 		case got.JSON == nil && !isPrinted:

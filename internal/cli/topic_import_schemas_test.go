@@ -55,6 +55,9 @@ func TestAnImportNeedsNoSubjectForNumbersThatLookLikeIDs(t *testing.T) {
 	x.fill(0, galgo.Message{Payload: []byte{0, 0, 0, 0, 1, 2}})
 	x.pipe(x.must("topic export s from").stdout, "topic import s to", ExitOK, "")
 	x.wantCopy()
+	for _, value := range []string{"AAAAAAEC", "AAAAAAcC"} { // with the id of that schema, and of none
+		x.pipe(`{"partition":0,"base64":"`+value+`"}`, "topic import s to --append", ExitOK, "")
+	}
 }
 
 func TestAnImportNeedsTheSchemaThatAHeaderNames(t *testing.T) {
@@ -81,6 +84,7 @@ func TestAnImportReadsLinesAsTheyWerePrinted(t *testing.T) {
 	here.pipe(line, "topic import s to", ExitError, `here it would be read as Row {"dept":"ada","age":5}`)
 	here.wantNothingImported()
 	here.pipe(there.must("consume s.from --to end -o json --raw").stdout, "topic import s to", ExitError, "does not say what its")
+	here.pipe(`{"partition":0,"base64":"AAAAAAcC"}`, "topic import s to", ExitError, "does not say what its") // A later version may get the id 7.
 	here.wantNothingImported()
 	there.pipe(line, "topic import s to", ExitError, "galgo schema register s.to-value")
 	there.wantNothingImported()
