@@ -207,30 +207,8 @@ func (s *state) openMirrored(mirror uint64, topics []mirrors.Closed) (changes []
 func (s *state) forgetMirrored(t *Topic) {
 	if e, ok := s.mirrors.ReadOnlyAt(t.Stream, t.ID); ok {
 		s.mirrors.RemoveTopic(e)
-		s.markIncomplete(e.Mirror)
+		s.mirrors.MarkIncomplete(e.Mirror, s.applied, s.level.Has(schema.WholeCopies))
 	}
-}
-
-// markIncomplete keeps what the mirror's time has said about each copy. One that was complete must stop at a loss, where a first
-// copy merely begins later (M7).
-func (s *state) markIncomplete(mirror uint64) {
-	m, _ := s.mirrors.Get(mirror)
-	if m.CompleteAt > 0 && s.level.Has(schema.WholeCopies) {
-		for _, e := range slices.Collect(s.mirrors.Topics(mirror)) {
-			t, exists := s.topicOfMirror(e)
-			if !exists || !isFollowing(e) {
-				continue
-			}
-			noted := *e
-			for p := range s.catalog.Partitions(t) {
-				if p.CreatedAt <= m.CompleteAt {
-					noted.WereComplete = max(noted.WereComplete, p.ID+1)
-				}
-			}
-			s.mirrors.PutTopic(noted)
-		}
-	}
-	s.mirrors.MarkIncomplete(mirror, s.applied)
 }
 
 // MirrorStopsInForce yields the reasons why a topic or its partitions are not copied.
@@ -278,7 +256,7 @@ func (s *state) hasStop(e *mirrors.Topic, reason mirrors.Reason) bool {
 // have been compacted only for a time (M24).
 func (s *state) recoverMirrors() {
 	for _, mirror := range slices.Collect(s.mirrors.All()) {
-		s.markIncomplete(mirror.ID)
+		s.mirrors.MarkIncomplete(mirror.ID, s.applied, s.level.Has(schema.WholeCopies))
 	}
 	for e := range s.mirrors.ReadOnly() {
 		if t, _ := s.topicOfMirror(e); isFollowing(e) {

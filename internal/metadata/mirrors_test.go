@@ -173,25 +173,22 @@ func TestDeletedTopicIsCopiedAgainUntilItIsOpen(t *testing.T) {
 	}
 }
 
-func TestACopyRemembersThatItWasCompleteWhenAnotherIsDeleted(t *testing.T) {
-	for _, level := range []schema.Level{schema.Level6, schema.Level7} {
+func TestAMirrorRemembersWhenItWasCompleteUntilItIsAgain(t *testing.T) {
+	for level, want := range map[schema.Level]uint64{schema.Level6: 0, schema.Level7: 5} {
 		r := newMirrorRig(t)
 		r.raiseTo(level)
-		r.change(galgo.CodeOK, mirrors.Complete{Version: r.mirror().Version, At: r.local().CreatedAt})
-		r.follow("", 500, 3*epochOffsets+7, 0) // The third partition is later.
-		for _, name := range []string{"s.later", "s.other"} {
-			put, _, err := r.m.View().PlanMirroredTopic(r.id, SourceTopic{Name: name, Firsts: []uint64{0}}, Defaults{})
-			if err != nil {
-				t.Fatal(err)
+		r.change(galgo.CodeOK, mirrors.Complete{Version: r.mirror().Version, At: 5})
+		for range 2 {
+			r.must(schema.OperationDeleteTopic, schema.TopicRequest{Stream: id(0), Topic: galgo.NamedID("t")}.Append(nil))
+			r.follow("", 0)
+			m := r.mirror()
+			if m.CompleteAt != 0 || m.WasCompleteAt != want {
+				t.Errorf("level %d: the mirror is complete at %d, and was at %d; want 0 and %d", level, m.CompleteAt, m.WasCompleteAt, want)
 			}
-			r.change(galgo.CodeOK, put)
 		}
-		r.must(schema.OperationDeleteTopic, schema.TopicRequest{Stream: id(0), Topic: galgo.NamedID("other")}.Append(nil))
-		r.m = restored(t, r.m)
-		later, _ := r.m.s.mirrors.Topic(r.id, "s.later")
-		want := map[schema.Level]uint32{schema.Level7: 2}[level]
-		if r.mirror().CompleteAt != 0 || r.entry().WereComplete != want || later.WereComplete != 0 {
-			t.Errorf("level %d: the mirror is complete at %d, with the copies %+v and %+v", level, r.mirror().CompleteAt, r.entry(), later)
+		r.change(galgo.CodeOK, mirrors.Complete{Version: r.mirror().Version, At: 4})
+		if r.mirror().WasCompleteAt != 0 {
+			t.Errorf("level %d: the earlier time stays, although it may be of a wrong clock", level)
 		}
 	}
 }

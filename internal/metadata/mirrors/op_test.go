@@ -67,8 +67,8 @@ func FuzzOp(f *testing.F) {
 
 func sampleSection() []byte {
 	t := New()
-	t.Put(Mirror{"m", 7, 8, 1, 2, "c", true, false, schema.Actor{User: 2, Born: 3}, "s", "x", []ACLSum{{4}}, 3})
-	t.PutTopic(Topic{7, "t", [16]byte{5}, 1, 2, 9, Closing, Recreated, false, 6, true, 0})
+	t.Put(Mirror{"m", 7, 8, 1, 2, "c", true, false, schema.Actor{User: 2, Born: 3}, "s", "x", []ACLSum{{4}}, 3, 0})
+	t.PutTopic(Topic{7, "t", [16]byte{5}, 1, 2, 9, Closing, Recreated, false, 6, true})
 	t.PutEnd(end)
 	t.PutStop(Stop{1, Expired, 2, 3, "d", 4})
 	return t.AppendSection(nil)
@@ -120,11 +120,13 @@ func FuzzSection(f *testing.F) {
 	})
 }
 
-func TestGoldenTopicThatWasComplete(t *testing.T) {
-	const want = "0174" + "05000000000000000000000000000000" + "0100000002000000" + "0900000000000000" + "0000000000000000" + "00000200" + "03000000"
-	topic := Topic{Name: "t", SourceID: [16]byte{5}, Stream: 1, Topic: 2, Added: 9, WereComplete: 3}
-	got := appendTopic(nil, &topic)
-	if hex.EncodeToString(got) != want || topic.size() != len(got) {
-		t.Errorf("got %x, counted as %d bytes, want %s", got, topic.size(), want)
+func TestGoldenMirrorThatWasComplete(t *testing.T) {
+	const want = "01000000" + "0700000000000000" + "0800000000000000" + "0100000000000000" + "0000000000000000" + "0000000000000000" + "02" + "0200000000000000"
+	table := New()
+	table.Put(Mirror{Name: "m", ID: 7, CreatedAt: 1, CompleteAt: 2})
+	table.MarkIncomplete(7, 8, true)
+	got := table.AppendSection(nil)
+	if hex.EncodeToString(got[:len(want)/2]) != want || table.Size() != len(got) {
+		t.Errorf("got %x, counted as %d bytes; want it to begin with %s", got, table.Size(), want)
 	}
 }

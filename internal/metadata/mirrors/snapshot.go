@@ -19,16 +19,31 @@ func (t *Table) Size() int {
 }
 
 func (m *Mirror) size() int {
-	return 40 + 1 + 1 + len(m.Name) + 1 + len(m.ClusterID) + 1 + 12 + 4 + len(m.Settings) + 4 + len(m.Sealed) + 4 + 16*len(m.ACLs) + 4
+	return 40 + 1 + 8*int(min(m.WasCompleteAt, 1)) + 1 + len(m.Name) + 1 + len(m.ClusterID) + 1 + 12 + 4 + len(m.Settings) + 4 + len(m.Sealed) + 4 + 16*len(m.ACLs) + 4
 }
 
-func (t *Topic) size() int { return 1 + len(t.Name) + 16 + 8 + 16 + 4 + 4*int(min(t.WereComplete, 1)) }
+func (t *Topic) size() int { return 1 + len(t.Name) + 16 + 8 + 16 + 4 }
 func (s *Stop) size() int  { return 32 + 1 + 4 + len(s.Detail) }
+
+const flagPromoted, flagWasComplete = 1, 2
+
+func (m *Mirror) flags() (flags uint8) {
+	if m.Promoted {
+		flags |= flagPromoted
+	}
+	if m.WasCompleteAt > 0 {
+		flags |= flagWasComplete
+	}
+	return flags
+}
 
 // AppendSection appends what DecodeSection reads.
 func (t *Table) AppendSection(b []byte) []byte {
 	b = stored.AppendList(b, slices.Collect(t.All()), func(b []byte, m *Mirror) []byte {
-		b = stored.AppendBool(stored.AppendUint64s(b, m.ID, m.Version, m.CreatedAt, m.CompleteAt, m.PointAt), m.Promoted)
+		b = append(stored.AppendUint64s(b, m.ID, m.Version, m.CreatedAt, m.CompleteAt, m.PointAt), m.flags())
+		if m.WasCompleteAt > 0 {
+			b = le.AppendUint64(b, m.WasCompleteAt)
+		}
 		b = Create{m.Name, m.ClusterID, m.IsGalgo, m.Creator, m.Settings, m.Sealed}.append(b)
 		return stored.AppendList(appendSums(b, m.ACLs), slices.Collect(t.Topics(m.ID)), appendTopic)
 	})
@@ -43,7 +58,8 @@ func (t *Table) AppendSection(b []byte) []byte {
 //	size  field
 //	   4  mirrors         count; each, ascending by id:
 //	  40    id, version, created at, complete at, point at
-//	   1    promoted
+//	   1    flags         1: promoted; from level 7, 2: has the next field
+//	   8    was complete  at; not 0
 //	 1+n    name
 //	 1+n    cluster id    of the source
 //	   1    is galgo
@@ -58,9 +74,7 @@ func (t *Table) AppendSection(b []byte) []byte {
 //	  16      added, end sum
 //	   1      phase       0: following; 1: closing; 2: open
 //	   1      gone        0, or the reason 1 or 2
-//	   1      flags       1: lost; from level 7, 2: has the last field
-//	   1      at point
-//	   4      were complete  partitions, not 0
+//	   2      lost, at point
 //	   4  stops           count; each, ascending by group. An unreadable one may follow another of its group:
 //	  32    group, offset, to, accepted at
 //	   1    reason        1: deleted; 2: recreated; 3: truncated; 4: purged; 5: expired; 6: tombstones; 7: unreadable;
@@ -72,11 +86,16 @@ func (t *Table) AppendSection(b []byte) []byte {
 func (t *Table) DecodeSection(r *stored.Reader, hasPartition func(group uint64) bool) {
 	var id uint64
 	for range r.Count(MirrorsMax, 1) {
-		m := Mirror{ID: r.Uint64(), Version: r.Uint64(), CreatedAt: r.Uint64(), CompleteAt: r.Uint64(), PointAt: r.Uint64(), Promoted: r.Bool()}
+		m := Mirror{ID: r.Uint64(), Version: r.Uint64(), CreatedAt: r.Uint64(), CompleteAt: r.Uint64(), PointAt: r.Uint64()}
+		flags := r.Uint8()
+		m.Promoted = flags&flagPromoted != 0
+		if flags&flagWasComplete != 0 {
+			m.WasCompleteAt = r.Uint64()
+		}
 		readCreate(r).Fill(&m)
 		m.ACLs = readClaims(r)
-		if _, taken := t.Named(m.Name); taken || m.ID <= id || m.ID == math.MaxUint64 {
-			r.Fail(stored.ErrCorrupt, "mirror %q is out of order, or its name is taken", m.Name)
+		if _, taken := t.Named(m.Name); taken || m.ID <= id || m.ID == math.MaxUint64 || flags != m.flags() {
+			r.Fail(stored.ErrCorrupt, "mirror %q is out of order, has an unknown flag, or its name is taken", m.Name)
 			return
 		}
 		id = m.ID
@@ -98,24 +117,8 @@ func (t *Table) DecodeSection(r *stored.Reader, hasPartition func(group uint64) 
 
 func appendTopic(b []byte, t *Topic) []byte {
 	b = le.AppendUint32(le.AppendUint32(append(stored.AppendName(b, t.Name), t.SourceID[:]...), t.Stream), t.Topic)
-	b = append(stored.AppendUint64s(b, t.Added, t.EndSum), uint8(t.Phase), uint8(t.Gone), t.flags())
-	b = stored.AppendBool(b, t.AtPoint)
-	if t.WereComplete > 0 {
-		b = le.AppendUint32(b, t.WereComplete)
-	}
-	return b
-}
-
-const flagLost, flagWereComplete = 1, 2
-
-func (t *Topic) flags() (flags uint8) {
-	if t.Lost {
-		flags |= flagLost
-	}
-	if t.WereComplete > 0 {
-		flags |= flagWereComplete
-	}
-	return flags
+	b = stored.AppendBool(append(stored.AppendUint64s(b, t.Added, t.EndSum), uint8(t.Phase), uint8(t.Gone)), t.Lost)
+	return stored.AppendBool(b, t.AtPoint)
 }
 
 func (t *Table) decodeTopics(r *stored.Reader, mirror uint64) {
@@ -123,15 +126,10 @@ func (t *Table) decodeTopics(r *stored.Reader, mirror uint64) {
 	for range r.Count(TopicsMax, 1) {
 		e := Topic{
 			Mirror: mirror, Name: r.Name(1, galgo.NameMax), SourceID: r.Array16(), Stream: r.Uint32(), Topic: r.Uint32(),
-			Added: r.Uint64(), EndSum: r.Uint64(), Phase: Phase(r.Uint8()), Gone: readReason(r, Recreated),
+			Added: r.Uint64(), EndSum: r.Uint64(), Phase: Phase(r.Uint8()), Gone: readReason(r, Recreated), Lost: r.Bool(), AtPoint: r.Bool(),
 		}
-		flags := r.Uint8()
-		e.Lost, e.AtPoint = flags&flagLost != 0, r.Bool()
-		if flags&flagWereComplete != 0 {
-			e.WereComplete = r.Uint32()
-		}
-		if _, taken := t.ReadOnlyAt(e.Stream, e.Topic); e.Name <= before || e.Phase > Open || flags != e.flags() || e.Phase != Open && taken {
-			r.Fail(stored.ErrCorrupt, "the mirrored topic %q is out of order, has an unknown phase or flag, or has no topic of its own", e.Name)
+		if _, taken := t.ReadOnlyAt(e.Stream, e.Topic); e.Name <= before || e.Phase > Open || e.Phase != Open && taken {
+			r.Fail(stored.ErrCorrupt, "the mirrored topic %q is out of order, has an unknown phase, or has no topic of its own", e.Name)
 			return
 		}
 		before = e.Name

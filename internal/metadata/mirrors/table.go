@@ -43,6 +43,8 @@ type Mirror struct {
 	ACLs []ACLSum
 	// PointAt is the time in µs of the point that the copied commits and the ends belong to, or 0 if they belong to none (M20).
 	PointAt uint64
+	// WasCompleteAt has the last CompleteAt while that is 0, from level 7 on. The copies from before it are no first ones (M7).
+	WasCompleteAt uint64
 }
 
 // Phase says how far the promotion of a topic is. The numbers are stored.
@@ -91,8 +93,6 @@ type Topic struct {
 	EndSum uint64
 	// AtPoint means that its promotion hides all that is not in the point (M23).
 	AtPoint bool
-	// WereComplete counts the partitions that were complete when Mirror.CompleteAt was last forgotten. It is 0 below level 7.
-	WereComplete uint32
 }
 
 // TopicRef tells a topic from earlier and later copies of the same name.
@@ -243,10 +243,13 @@ func (t *Table) Clone() Table {
 // Put adds or replaces a mirror.
 func (t *Table) Put(m Mirror) { cow.Set(&t.mirrors, m.ID, &m) }
 
-// MarkIncomplete records that an op has taken away something which a mirror had copied.
-func (t *Table) MarkIncomplete(id, op uint64) {
+// MarkIncomplete records that an op has taken away something which a mirror had copied. remembers needs level 7.
+func (t *Table) MarkIncomplete(id, op uint64, remembers bool) {
 	old, _ := t.Get(id)
 	m := *old
+	if remembers && m.CompleteAt > 0 {
+		m.WasCompleteAt = m.CompleteAt
+	}
 	m.Version, m.CompleteAt, m.PointAt = op, 0, 0
 	t.Put(m)
 }

@@ -163,8 +163,8 @@ func (im *Importer) findLed() {
 			}
 			c.rules.Store(rules)
 			c.trimmed.Store(p.DeletedBelow)
-			_, hasEnd := view.Mirrors().EndOf(p.Group) // The first three outlast the deletion of another topic, which makes the mirror incomplete.
-			c.inRound.Store(hasEnd || p.DeletedBelow > 0 || p.ID < mirrored.WereComplete || p.CreatedAt <= m.CompleteAt)
+			_, hasEnd := view.Mirrors().EndOf(p.Group) // Below level 7, only these two outlast the deletion of another topic.
+			c.inRound.Store(hasEnd || p.DeletedBelow > 0 || p.CreatedAt <= max(m.CompleteAt, m.WasCompleteAt))
 			led = append(led, c)
 		}
 	}
