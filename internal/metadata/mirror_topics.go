@@ -207,7 +207,7 @@ func (s *state) openMirrored(mirror uint64, topics []mirrors.Closed) (changes []
 func (s *state) forgetMirrored(t *Topic) {
 	if e, ok := s.mirrors.ReadOnlyAt(t.Stream, t.ID); ok {
 		s.mirrors.RemoveTopic(e)
-		s.mirrors.MarkIncomplete(e.Mirror, s.applied, s.level.Has(schema.WholeCopies))
+		s.markIncomplete(e.Mirror)
 	}
 }
 
@@ -235,6 +235,15 @@ func (v *View) MirrorHasStopped(e *mirrors.Topic) bool {
 	return false
 }
 
+// markIncomplete lets no clock that is ahead make a partition count as complete which this op or a later one creates.
+func (s *state) markIncomplete(mirror uint64) {
+	var latest uint64
+	if s.level.Has(schema.WholeCopies) {
+		latest = max(s.timestamp, 1) - 1
+	}
+	s.mirrors.MarkIncomplete(mirror, s.applied, latest)
+}
+
 // HasMirrorStop reports whether a partition of a topic that is not open has a stop with a reason.
 func (v *View) HasMirrorStop(e *mirrors.Topic, reason mirrors.Reason) bool {
 	return v.s.hasStop(e, reason)
@@ -256,7 +265,7 @@ func (s *state) hasStop(e *mirrors.Topic, reason mirrors.Reason) bool {
 // have been compacted only for a time (M24).
 func (s *state) recoverMirrors() {
 	for _, mirror := range slices.Collect(s.mirrors.All()) {
-		s.mirrors.MarkIncomplete(mirror.ID, s.applied, s.level.Has(schema.WholeCopies))
+		s.markIncomplete(mirror.ID)
 	}
 	for e := range s.mirrors.ReadOnly() {
 		if t, _ := s.topicOfMirror(e); isFollowing(e) {

@@ -321,6 +321,11 @@ func (s *state) decodeMirrors(r *stored.Reader) {
 		r.Fail(stored.ErrCorrupt, "there are mirrors below level %d", schema.Level5)
 	}
 	s.mirrors.DecodeSection(r, func(group uint64) bool { return cow.Has(s.catalog.byGroup, group) })
+	for m := range s.mirrors.All() {
+		if m.WasCompleteAt > 0 && !s.level.Has(schema.WholeCopies) {
+			r.Fail(stored.ErrCorrupt, "mirror %q has the time at which it was complete, below level 7", m.Name)
+		}
+	}
 	var before groupKey
 	for range r.Count(StateMax, groupKeySize) {
 		key := groupKey(r.Bytes(groupKeySize))

@@ -186,9 +186,14 @@ func TestAMirrorRemembersWhenItWasCompleteUntilItIsAgain(t *testing.T) {
 				t.Errorf("level %d: the mirror is complete at %d, and was at %d; want 0 and %d", level, m.CompleteAt, m.WasCompleteAt, want)
 			}
 		}
-		r.change(galgo.CodeOK, mirrors.Complete{Version: r.mirror().Version, At: 4})
+		r.change(galgo.CodeOK, mirrors.Complete{Version: r.mirror().Version, At: 1 << 62})
 		if r.mirror().WasCompleteAt != 0 {
 			t.Errorf("level %d: the earlier time stays, although it may be of a wrong clock", level)
+		}
+		r.must(schema.OperationDeleteTopic, schema.TopicRequest{Stream: id(0), Topic: galgo.NamedID("t")}.Append(nil))
+		r.follow("", 0)
+		if r.local().CreatedAt <= r.mirror().WasCompleteAt {
+			t.Errorf("level %d: by a clock that is ahead, a new copy was complete", level)
 		}
 	}
 }

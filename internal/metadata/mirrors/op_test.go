@@ -123,8 +123,8 @@ func FuzzSection(f *testing.F) {
 func TestGoldenMirrorThatWasComplete(t *testing.T) {
 	const want = "01000000" + "0700000000000000" + "0800000000000000" + "0100000000000000" + "0000000000000000" + "0000000000000000" + "02" + "0200000000000000"
 	table := New()
-	table.Put(Mirror{Name: "m", ID: 7, CreatedAt: 1, CompleteAt: 2})
-	table.MarkIncomplete(7, 8, true)
+	table.Put(Mirror{Name: "m", ID: 7, CreatedAt: 1, CompleteAt: 9})
+	table.MarkIncomplete(7, 8, 2)
 	got := table.AppendSection(nil)
 	if hex.EncodeToString(got[:len(want)/2]) != want || table.Size() != len(got) {
 		t.Errorf("got %x, counted as %d bytes; want it to begin with %s", got, table.Size(), want)

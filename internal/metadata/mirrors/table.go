@@ -243,12 +243,13 @@ func (t *Table) Clone() Table {
 // Put adds or replaces a mirror.
 func (t *Table) Put(m Mirror) { cow.Set(&t.mirrors, m.ID, &m) }
 
-// MarkIncomplete records that an op has taken away something which a mirror had copied. remembers needs level 7.
-func (t *Table) MarkIncomplete(id, op uint64, remembers bool) {
+// MarkIncomplete records that an op has taken away something which a mirror had copied. WasCompleteAt gets no later time
+// than latest.
+func (t *Table) MarkIncomplete(id, op, latest uint64) {
 	old, _ := t.Get(id)
 	m := *old
-	if remembers && m.CompleteAt > 0 {
-		m.WasCompleteAt = m.CompleteAt
+	if m.CompleteAt > 0 {
+		m.WasCompleteAt = min(m.CompleteAt, latest)
 	}
 	m.Version, m.CompleteAt, m.PointAt = op, 0, 0
 	t.Put(m)
