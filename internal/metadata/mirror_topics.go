@@ -235,7 +235,8 @@ func (v *View) MirrorHasStopped(e *mirrors.Topic) bool {
 	return false
 }
 
-// markIncomplete lets no clock that is ahead make a partition count as complete which this op or a later one creates.
+// markIncomplete keeps only a time before this op. CompleteAt is from another node's clock, and if that is ahead, the partitions
+// that are created from now on would count as complete.
 func (s *state) markIncomplete(mirror uint64) {
 	var latest uint64
 	if s.level.Has(schema.WholeCopies) {

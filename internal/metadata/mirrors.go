@@ -263,7 +263,7 @@ func (s *state) applyMirror(o mirrors.Op, placed topicPlacement) (changes []Chan
 			err = mirrorExceeds(galgo.CodeInvalidOptionValue, mirrors.LimitACLs, mirrors.ACLsMax)
 		}
 	case mirrors.Complete:
-		m.CompleteAt, m.WasCompleteAt = c.At, 0 // It may be lower, or the time of a wrong clock would stay.
+		m.CompleteAt, m.WasCompleteAt = c.At, 0 // The time may go back, or that of a wrong clock would stay.
 	case mirrors.Close:
 		m.Promoted = m.Promoted || c.Whole
 		s.closeMirrored(&m, &c)

@@ -198,6 +198,18 @@ func TestAMirrorRemembersWhenItWasCompleteUntilItIsAgain(t *testing.T) {
 	}
 }
 
+func TestASnapshotBelowLevel7HasNoTimeAtWhichAMirrorWasComplete(t *testing.T) {
+	r := newMirrorRig(t)
+	m := *r.mirror()
+	m.WasCompleteAt = 5
+	r.m.s.mirrors.Put(m)
+	r.createTopic(0, "own", 1) // The view changes only with an op.
+	_, err := Decode(r.m.View().EncodeState(), r.m.View().EncodeClients())
+	if err == nil || !strings.Contains(err.Error(), "below level 7") {
+		t.Errorf("the snapshot decodes with the error %v", err)
+	}
+}
+
 func TestCopiedCommitsFollow(t *testing.T) {
 	r := newMirrorRig(t)
 	kept := mirrors.Commit{Name: "g", Group: 2, Offset: 3*epochOffsets + 9, Text: "x"}

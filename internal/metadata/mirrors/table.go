@@ -43,7 +43,8 @@ type Mirror struct {
 	ACLs []ACLSum
 	// PointAt is the time in µs of the point that the copied commits and the ends belong to, or 0 if they belong to none (M20).
 	PointAt uint64
-	// WasCompleteAt has the last CompleteAt while that is 0, from level 7 on. The copies from before it are no first ones (M7).
+	// WasCompleteAt keeps the last CompleteAt after MarkIncomplete has cleared that, from level 7 on. A partition that is older was
+	// complete once, so it must stop at a loss, where a first copy would only begin later (M7).
 	WasCompleteAt uint64
 }
 
@@ -243,8 +244,8 @@ func (t *Table) Clone() Table {
 // Put adds or replaces a mirror.
 func (t *Table) Put(m Mirror) { cow.Set(&t.mirrors, m.ID, &m) }
 
-// MarkIncomplete records that an op has taken away something which a mirror had copied. WasCompleteAt gets no later time
-// than latest.
+// MarkIncomplete records that an op has taken away something which a mirror had copied. latest bounds WasCompleteAt, so with 0
+// nothing is kept.
 func (t *Table) MarkIncomplete(id, op, latest uint64) {
 	old, _ := t.Get(id)
 	m := *old
