@@ -13,6 +13,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/message/messageline"
 	"galgo/internal/message/payload"
 	"galgo/internal/message/record"
 	"galgo/internal/metadata/policy"
@@ -20,13 +21,7 @@ import (
 
 // An export names what gives its messages their meaning and their protection, and an import refuses a topic that lacks it.
 
-// exportedProtection is a part of the first line of an export.
-type exportedProtection struct {
-	Protected bool `json:"protected,omitempty"`
-	// Denied has the principals that are denied reads, with atHost if only there. DeniedHidden means that there may be some, but the user may not list ACLs.
-	Denied       []string `json:"denied_readers,omitempty"`
-	DeniedHidden bool     `json:"denied_readers_hidden,omitempty"`
-}
+type exportedProtection messageline.Protection
 
 const atHost = " at the host "
 
@@ -133,19 +128,6 @@ func (t *topicMeaning) schemaOf(ctx context.Context, ref payload.Ref) (*exported
 	return named, nil
 }
 
-// read returns what a reader of the topic makes of a key or a value. Its error is an outage of the registry.
-func (t *topicMeaning) read(ctx context.Context, r *galgo.Record, isKey bool) (payload.Decoded, error) {
-	decode := t.reader.Value
-	if isKey {
-		decode = t.reader.Key
-	}
-	d := decode(ctx, t.name, r)
-	if payload.IsOutage(d.Err) {
-		return d, d.Err
-	}
-	return d, ctx.Err()
-}
-
 // newSchemasOf returns the schemas of a message that no earlier one has had, or that have decoded none.
 func (t *topicMeaning) newSchemasOf(ctx context.Context, m *galgo.Message) (schemas []exportedSchema, err error) {
 	var r galgo.Record
@@ -164,7 +146,7 @@ func (t *topicMeaning) newSchemasOf(ctx context.Context, m *galgo.Message) (sche
 			continue
 		}
 		if s.Sum != "" {
-			d, err := t.read(ctx, &r, isKey)
+			d, err := t.reader.Part(ctx, t.name, &r, isKey)
 			if err != nil {
 				return nil, err
 			}

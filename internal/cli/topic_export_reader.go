@@ -70,7 +70,7 @@ func (r *exportReader) eachSoFar(do func(inputMessage) error) error {
 		if err != nil {
 			return fmt.Errorf("%s, line %d: %w", r.name, r.in.Line(), err)
 		}
-		if !l.Marker {
+		if l.Marker == nil {
 			r.messages++
 			if err := do(inputMessage{l, r.in.Line()}); err != nil {
 				return err
@@ -105,7 +105,7 @@ func (r *exportReader) decode(line []byte) (messageline.Line, error) {
 		return l, r.adviseAtStart(err)
 	case r.ended:
 		return l, errors.New("the export has ended before this line; import one export at a time")
-	case l.Marker:
+	case l.Marker != nil:
 		var m exportMarker
 		d := json.NewDecoder(bytes.NewReader(line))
 		if d.DisallowUnknownFields(); d.Decode(&m) != nil || m == (exportMarker{}) {

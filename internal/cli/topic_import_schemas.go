@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -44,42 +45,53 @@ func (m *importer) checkSchema(ctx context.Context, want *exportedSchema) error 
 func (m *importer) checkReadings(ctx context.Context, message *inputMessage) error {
 	announced := m.announced
 	m.announced = nil
-	if m.isExport && announced == nil && message.Decoded == nil && message.DecodedKey == nil || slices.Contains(m.without, client.MirrorSchemas) {
+	origins := [...]messageline.Origin{message.KeyOrigin, message.ValueOrigin}
+	if m.isExport && announced == nil && origins[0].Decoded == nil && origins[1].Decoded == nil || slices.Contains(m.without, client.MirrorSchemas) {
 		return nil
 	}
 	var r galgo.Record
 	m.meaning.decoder.Decode(message.Message, &r)
-	for i, member := range [][]byte{message.DecodedKey, message.Decoded} {
-		ref := payload.RefIn(&r, i == 0)
-		printed, isPrinted := messageline.ReadingOf(member)
-		// A value that names no schema was decoded by a file, and means the same in any topic.
-		isUnexplained := !isPrinted && !m.isExport && ref.ID != 0
-		if ref.IsEmpty() || !isPrinted && !isUnexplained && !slices.ContainsFunc(announced, func(s *exportedSchema) bool { return s.ref() == ref }) {
+	for i, origin := range origins {
+		isKey := i == 0
+		origin.IsCopy = !m.isExport // The markers of an export explain its ids.
+		err := origin.CheckMeaning(&r, isKey, func(isPrinted bool) (payload.Decoded, error) {
+			if isPrinted {
+				return m.consumed.reader.Part(ctx, m.meaning.name, &r, isKey)
+			}
+			return m.meaning.reader.Part(ctx, m.meaning.name, &r, isKey)
+		})
+		if err != nil {
+			return m.adviseOnMeaning(err)
+		}
+		ref := payload.RefIn(&r, isKey)
+		if !slices.ContainsFunc(announced, func(s *exportedSchema) bool { return s.ref() == ref }) {
 			continue
 		}
-		meaning := m.meaning
-		if isPrinted {
-			meaning = m.consumed
-		}
-		got, err := meaning.read(ctx, &r, ref.IsKey)
-		ref.Topic = m.meaning.name
-		switch {
+		switch got, err := m.meaning.reader.Part(ctx, m.meaning.name, &r, isKey); {
 		case err != nil:
 			return err
-		case isUnexplained && (got.JSON != nil || got.Err != nil):
-			return fmt.Errorf("the line does not say what its %v has meant, and here it may be another schema; copy with galgo topic export, or give --without schemas if the bytes were encoded for this cluster", ref)
-		case isUnexplained:
-		case got.JSON == nil && !isPrinted:
-			return m.lacksSubject(ctx, ref)
 		case got.JSON == nil:
-			return fmt.Errorf("the message was decoded by its %v, and here it would not be; give the subject that schema under that id, with galgo schema register %s FILE or galgo schema copy, or give --without schemas",
-				ref, shellWord(ref.Subject()))
-		case isPrinted && !printed.Matches(&got):
-			return fmt.Errorf("the message was read as %.200s, but here it would be read as %.200s, because its %v is another schema; %s",
-				escape.Text(printed.Schema+" "+string(printed.JSON)), escape.Text(got.Schema+" "+string(got.JSON)), ref, idTakenRemedy)
+			ref.Topic = m.meaning.name
+			return m.lacksSubject(ctx, ref)
 		}
 	}
 	return nil
+}
+
+func (m *importer) adviseOnMeaning(err error) error {
+	e, ok := errors.AsType[*messageline.MeaningError](err)
+	if !ok {
+		return err
+	}
+	remedy := idTakenRemedy
+	switch e.Change {
+	case messageline.Unexplained:
+		remedy = "copy with galgo topic export, or give --without schemas if the bytes were encoded for this cluster"
+	case messageline.Undecoded:
+		remedy = fmt.Sprintf("give the subject that schema under that id, with galgo schema register %s FILE or galgo schema copy, or give --without schemas",
+			shellWord(payload.SubjectOf(m.meaning.name, e.Ref.IsKey)))
+	}
+	return fmt.Errorf("%s; %s", escape.Text(e.Error()), remedy)
 }
 
 // lacksSubject is the error for a schema that the cluster has, but not for this topic. The import does not register it,

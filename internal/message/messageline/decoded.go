@@ -1,7 +1,6 @@
 package messageline
 
 import (
-	"encoding/json"
 	"strings"
 
 	"galgo/internal/message/payload"
@@ -23,26 +22,6 @@ func (w *Writer) AddJSON(d *payload.Decoded, s Style) {
 	if d.JSON != nil && !isGuess && !w.hasJSON && s.HasJSON() && !s.cuts(d) {
 		w.Buf = append(append(append(w.Buf[:len(w.Buf)-1], `,"json":`...), d.JSON...), '}')
 	}
-}
-
-// Reading is what a schema has made of a key or a value where its line was printed.
-type Reading struct {
-	Format payload.Format  `json:"format"`
-	Schema string          `json:"schema"`
-	JSON   json.RawMessage `json:"json"`
-}
-
-// ReadingOf parses the member decoded or decoded_key. A failure and a guess are no reading.
-func ReadingOf(member []byte) (r Reading, ok bool) {
-	if member == nil || json.Unmarshal(member, &r) != nil {
-		return r, false
-	}
-	return r, r.JSON != nil && (r.Format != payload.Protobuf || r.Schema != "")
-}
-
-// Matches reports whether d is the same reading.
-func (r Reading) Matches(d *payload.Decoded) bool {
-	return d.JSON != nil && r.Schema == d.Schema && sameJSON(nil, d.JSON, r.JSON)
 }
 
 // HasJSON reports whether lines may have the member json.

@@ -28,13 +28,15 @@ type Line struct {
 	galgo.Message
 	Key       []byte // nil if there is none
 	Partition uint32
-	// Decoded and DecodedKey are those members as they were written, or nil; see ReadingOf.
-	Decoded, DecodedKey []byte
+	// KeyOrigin and ValueOrigin are zero for what the Reader has replaced or encoded.
+	KeyOrigin, ValueOrigin Origin
 	// The line has these members. Zero is a valid value of each.
 	HasPartition, HasID, HasTime bool
 	KeyDropped                   bool // the headers are not a list, so they cannot hold the key
 	Printed                      bool // the line has the older form
-	Marker                       bool // the line belongs to an export, and is not a message
+	// Marker is the value of the member MarkerName if the line belongs to an export and is not a message, and otherwise nil.
+	Marker     []byte
+	MarkerName string
 }
 
 // Error says what is wrong with a line.
@@ -138,11 +140,11 @@ func (r *Reader) Decode(d *jx.Decoder) (Line, error) {
 			return Line{}, invalid(each.Key(), err)
 		}
 	}
-	if m.Marker {
+	if m.Marker != nil {
 		if m.values > 0 || m.json != nil || m.tombstone {
 			return Line{}, &Error{Err: errors.New("the line has both a message and an export marker; put each on its own line")}
 		}
-		return Line{Marker: true}, nil
+		return Line{Marker: m.Marker, MarkerName: m.MarkerName}, nil
 	}
 	if err := m.check(r.scratch[:0]); err != nil {
 		return Line{}, err
@@ -259,16 +261,17 @@ func (r *Reader) detail(name []byte, m *members) (err error) {
 			m.HasTime = true
 		}
 	case "decoded":
-		m.Decoded, err = r.raw()
+		m.ValueOrigin.Decoded, err = r.raw()
 	case "decoded_key":
-		m.DecodedKey, err = r.raw()
+		m.KeyOrigin.Decoded, err = r.raw()
 	case "topic", "time", "timestamp", "size", "placeholders": // They describe the message where it was read.
 		err = r.d.Skip()
 	default:
 		if !bytes.HasPrefix(name, []byte(MarkerPrefix)) {
 			return ErrUnknownMember
 		}
-		m.Marker, err = true, r.d.Skip()
+		m.MarkerName = string(name)
+		m.Marker, err = r.raw()
 	}
 	return err
 }
@@ -335,18 +338,26 @@ func (m *members) parseID() error {
 }
 
 func (r *Reader) encode(m *members) (err error) {
+	isCopy := m.hasOffset || m.Printed
+	m.KeyOrigin.IsCopy, m.ValueOrigin.IsCopy = isCopy, isCopy
 	if r.Encoder == nil {
 		return nil
 	}
-	given := m.Key
+	given, value := m.Key, m.Payload
 	if !m.rawKey && r.Key == nil {
-		m.Key, err = r.Encoder.Encode(m.Key, r.headers.Bytes, true, m.hasOffset || m.Printed)
+		m.Key, err = r.Encoder.Encode(m.Key, r.headers.Bytes, true, isCopy)
 	}
 	if err == nil && m.tombstone && (r.Key != nil || !bytes.Equal(m.Key, given)) {
 		err = r.Encoder.CheckTombstone()
 	}
 	if err == nil && !m.rawValue && !m.tombstone {
-		m.Payload, err = r.Encoder.Encode(m.Payload, r.headers.Bytes, false, m.hasOffset || m.Printed)
+		m.Payload, err = r.Encoder.Encode(m.Payload, r.headers.Bytes, false, isCopy)
+	}
+	if !bytes.Equal(m.Key, given) {
+		m.KeyOrigin = Origin{}
+	}
+	if !bytes.Equal(m.Payload, value) {
+		m.ValueOrigin = Origin{}
 	}
 	return err
 }
@@ -354,7 +365,7 @@ func (r *Reader) encode(m *members) (err error) {
 // finish adds to the headers what a stored message has no field for.
 func (r *Reader) finish(m *members) error {
 	if r.Key != nil {
-		m.Key = r.Key
+		m.Key, m.KeyOrigin = r.Key, Origin{}
 	}
 	w := &r.headers
 	isList := record.IsList(w.Bytes)

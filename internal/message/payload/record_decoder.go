@@ -33,6 +33,19 @@ func (d *Decoder) Decode(ctx context.Context, topic string, r *galgo.Record) Rec
 	return Record{d.Key(ctx, topic, r), d.Value(ctx, topic, r)}
 }
 
+// Part returns Key or Value. Its error is an outage of the registry or the end of ctx, after which the result says nothing.
+func (d *Decoder) Part(ctx context.Context, topic string, r *galgo.Record, isKey bool) (Decoded, error) {
+	decode := d.Value
+	if isKey {
+		decode = d.Key
+	}
+	part := decode(ctx, topic, r)
+	if IsOutage(part.Err) {
+		return part, part.Err
+	}
+	return part, ctx.Err()
+}
+
 // Key leaves a key alone that fails, because binary numbers can look as if they began with an id. Only an outage of the
 // registry or the end of ctx is an error.
 func (d *Decoder) Key(ctx context.Context, topic string, r *galgo.Record) Decoded {

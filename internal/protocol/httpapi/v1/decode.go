@@ -105,8 +105,8 @@ func (s *sending) decodeMessage() error {
 	}
 	m := outgoing{Message: l.Message, timed: l.HasTime}
 	switch {
-	case l.Marker:
-		return nil
+	case l.Marker != nil:
+		return s.checkMarker(&l)
 	case l.KeyDropped && len(l.Key) > galgo.KeyMax:
 		return httpapi.Invalid("key", "a key of %d bytes is stored among the headers, and headers_base64 is not a list", len(l.Key))
 	case l.Partition >= metadata.PartitionsMax:
@@ -121,6 +121,9 @@ func (s *sending) decodeMessage() error {
 	}
 	if !l.HasID {
 		m.ID = randomID()
+	}
+	if l.KeyOrigin.MayChange() || l.ValueOrigin.MayChange() {
+		s.copies = append(s.copies, copied{len(s.messages), l.KeyOrigin, l.ValueOrigin})
 	}
 	return s.add(m)
 }

@@ -33,7 +33,9 @@ type sending struct {
 	lines    messageline.Reader
 	parser   jx.Decoder
 	schemas  *sendSchemas // nil if the bytes are stored as they are
-	note     string       // for the response
+	copies   []copied
+	without  []string
+	note     string // for the response
 }
 
 type outgoing struct {
@@ -101,6 +103,9 @@ func (in *sendInput) send() error {
 		s, err = in.read(nil)
 	} else {
 		s, err = readEncoded(in, schemas)
+	}
+	if err == nil {
+		err = r.checkMeanings(s)
 	}
 	if err != nil {
 		return err
@@ -212,7 +217,11 @@ func sendMessages(r *request) error {
 	if kind != jsonType && !isLines(kind) {
 		return httpapi.Refuse(http.StatusUnsupportedMediaType, "the body has the type %q, want %s or %s", kind, jsonType, ndjsonType).Advise(toPayloads)
 	}
-	in := sendInput{r: r, decode: func(s *sending, body []byte) error { return s.decodeMessages(body, kind) }}
+	without := r.without()
+	in := sendInput{r: r, decode: func(s *sending, body []byte) error {
+		s.without = without
+		return s.decodeMessages(body, kind)
+	}}
 	return in.send()
 }
 
