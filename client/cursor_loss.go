@@ -16,6 +16,7 @@ import (
 // lossWatch is what a cursor remembers for that.
 type lossWatch struct {
 	begun       bool
+	hasFollowed bool   // a purge since the last batch, of which it knows better than the server what was unread
 	isOutdated  bool   // the partition seems to have another incarnation
 	incarnation uint64 // of the partition; 0 if the server does not tell, as Apache Iggy does not
 	readIn      uint64 // the incarnation of the last batch, and so of the offsets to commit
@@ -45,7 +46,7 @@ func (p *cursor) beginWatch(ctx context.Context) error {
 func (w *lossWatch) passOn(b *Batch) {
 	if b.Len() > 0 {
 		w.readIn, w.next, w.lostBelow, w.again = w.incarnation, b.LastOffset()+1, 0, galgo.PollingStrategy{}
-		w.last = bookmark.At(b.last)
+		w.last, w.hasFollowed = bookmark.At(b.last), false
 	}
 }
 
@@ -77,7 +78,7 @@ func (p *cursor) follow(ctx context.Context) (bookmark.Verdict, error) {
 	case l.Lost != wire.PurgedUnknown:
 		v = bookmark.Recreated
 	}
-	*w = lossWatch{begun: true, incarnation: l.Incarnation, readIn: w.readIn}
+	*w = lossWatch{begun: true, incarnation: l.Incarnation, readIn: w.readIn, hasFollowed: w.readIn != 0 || unread}
 	p.stored, p.unchecked = false, false // The server has refused the commits of the old incarnation.
 	if unread {
 		return v, lost
@@ -122,8 +123,8 @@ func (p *cursor) takeBack(ctx context.Context, offset uint64) {
 }
 
 // explainRefusal returns a *LostError for the refusal with which the server reports a loss at the stored offset. The server
-// does that only once, so a failure here costs the numbers, and not the report.
-func (p *cursor) explainRefusal(ctx context.Context) *LostError {
+// does that only once, so a failure here costs the numbers, and not the report. It returns nil for a purge that follow has seen.
+func (p *cursor) explainRefusal(ctx context.Context) error {
 	r := p.request
 	l, err := p.locate(ctx, r.Consumer, wire.LocateTarget{Strategy: galgo.FromFirst()})
 	if err != nil {
@@ -135,8 +136,13 @@ func (p *cursor) explainRefusal(ctx context.Context) *LostError {
 		return p.lost(0, 0)
 	case found:
 		return p.lost(stored.Stored+1, l.First-min(l.First, stored.Stored+1))
+	case l.Purged() > 0 && !p.watch.hasFollowed:
+		return &LostError{TopicPartition: p.name(), Count: l.Purged(), Purged: true}
+	case l.Purged() > 0 && l.First == l.Aborted:
+		return nil
 	}
-	return p.lost(l.First-l.Lost, l.Lost)
+	count := l.Lost - l.Purged()
+	return p.lost(l.First-count, count)
 }
 
 func (p *cursor) locate(ctx context.Context, who galgo.Consumer, target wire.LocateTarget) (wire.Location, error) {

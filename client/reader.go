@@ -77,7 +77,7 @@ func NewReader(c *Client, cfg ReaderConfig) (*Reader, error) {
 				return nil, badOption("this client has a reader of %q in the group %q already: dial a client for each member", name, cfg.Group)
 			}
 		}
-		r.topics = append(r.topics, &readerTopic{client: c, cfg: &r.cfg, given: name, partitions: map[uint32]*readerPartition{}})
+		r.topics = append(r.topics, &readerTopic{client: c, cfg: &r.cfg, given: name, partitions: map[uint32]*readerPartition{}, purges: map[uint32]uint64{}})
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.due.Store(true)

@@ -99,9 +99,15 @@ func (r *Reader) assign(ctx context.Context, t *readerTopic, ids []uint32) error
 	names := make([]TopicPartition, len(ids))
 	for i, id := range ids {
 		l := &found[i]
+		if t.cfg.Group == "" { // The loss is that of the consumer whose id the reader borrows.
+			l.Lost = 0
+		}
 		next, configured := t.startIn(id, l)
 		p := t.begin(id, l, next)
 		p.dirty, names[i] = configured && next > l.End, p.name() // Such a start is committed once the partition reaches it.
+		if !configured && l.Purged() > 0 && t.purges[id] != l.Incarnation {
+			r.lost, t.purges[id] = append(r.lost, &LostError{TopicPartition: p.name(), Count: l.Purged(), Purged: true}), l.Incarnation
+		}
 	}
 	if r.cfg.OnAssigned != nil {
 		r.cfg.OnAssigned(names)

@@ -145,7 +145,7 @@ func (p Position) offsetIn(l *wire.Location) uint64 {
 // the partition has.
 type LostError struct {
 	TopicPartition
-	Offset uint64 // of the first lost record
+	Offset uint64 // of the first lost record; 0 if the partition was purged before the reader began
 	// Count is the number of lost offsets, which may include some of aborted transactions. It is 0 if the server cannot tell whether there were any.
 	Count uint64
 	// Purged says that the partition was purged or created again, so its offsets have restarted at 0. Otherwise the
@@ -162,7 +162,10 @@ func (e *LostError) Error() string {
 	if e.Purged {
 		cause = "purged"
 	}
-	return fmt.Sprintf("partition %d of %s: %s from offset %d on were %s before they were read", e.Partition, e.Topic, records, e.Offset, cause)
+	if e.Offset > 0 || !e.Purged {
+		records = fmt.Sprintf("%s from offset %d on", records, e.Offset)
+	}
+	return fmt.Sprintf("partition %d of %s: %s were %s before they were read", e.Partition, e.Topic, records, cause)
 }
 
 // PartitionLag is how far a reader is behind in a partition.

@@ -205,6 +205,7 @@ func (r *Reader) restart(old *readerPartition, l *wire.Location) {
 	if unread {
 		r.lost = append(r.lost, lost)
 	}
+	t.purges[old.id] = l.Incarnation
 	r.drop(old)
 	delete(t.bounds, old.id)
 	t.begin(old.id, l, 0)

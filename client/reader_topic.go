@@ -29,8 +29,9 @@ type readerTopic struct {
 	first  bool // the reader is among the first members of its group
 
 	partitions map[uint32]*readerPartition
-	fetches    []*fetch // in flight, or not received yet
-	idle       int      // fetches in a row that had no records
+	purges     map[uint32]uint64 // the incarnation up to which the purges of a partition are reported
+	fetches    []*fetch          // in flight, or not received yet
+	idle       int               // fetches in a row that had no records
 }
 
 // bounds are the offsets of the configured Start and End.

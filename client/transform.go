@@ -165,6 +165,10 @@ func (t *transformer) step(ctx context.Context, source *TopicRef, id uint32) err
 // checkLost reports the records that were deleted between the position and the input. Compaction and aborts leave gaps too,
 // so it asks where the partition begins.
 func (t *transformer) checkLost(ctx context.Context, source *TopicRef, r *transformRequest) error {
+	name := TopicPartition{source.Name, r.Partition}
+	if r.From.Purged > 0 {
+		return handleLoss(&LostError{TopicPartition: name, Count: r.From.Purged, Purged: true}, t.cfg.OnLost)
+	}
 	if r.From.Offset == 0 || t.input.first().Offset == r.From.Offset {
 		return nil
 	}
@@ -173,12 +177,7 @@ func (t *transformer) checkLost(ctx context.Context, source *TopicRef, r *transf
 	if err != nil || now.Incarnation != r.From.Incarnation || now.Offset != r.From.Offset || now.First <= r.From.Offset {
 		return err
 	}
-	lost := &LostError{TopicPartition: TopicPartition{source.Name, r.Partition}, Offset: r.From.Offset, Count: now.First - r.From.Offset}
-	if t.cfg.OnLost == nil {
-		return lost
-	}
-	t.cfg.OnLost(lost)
-	return nil
+	return handleLoss(&LostError{TopicPartition: name, Offset: r.From.Offset, Count: now.First - r.From.Offset}, t.cfg.OnLost)
 }
 
 // add encodes output records into the batches of a request.

@@ -214,6 +214,13 @@ groups:
         annotations:
           summary: 'Retention, a trim or a purge has removed messages that a queue had not finished'
           description: 'galgo cluster status names the queue. Unless that was meant, add workers or raise the retention of the topic.'
+      - alert: GalgoConsumerMessagesLost
+        expr: galgo_problems{code="consumer_messages_lost"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Retention, a trim or a purge has deleted messages that a consumer had not read'
+          description: 'galgo cluster status names the consumer. Unless that was meant, raise the retention of the topic, or give it keep.unread=true.'
       - alert: GalgoRetentionHeld
         expr: galgo_consumer_held_bytes > 0
         for: 30m

@@ -377,3 +377,11 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: [{labels: '{alertname="GalgoQueueMessagesRemoved",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_problems{level="warning",unhealthy="false",code="consumer_messages_lost",instance="bad"}', values: '1x60'}
+      - {series: 'galgo_problems{level="warning",unhealthy="false",code="consumer_messages_lost",instance="good"}', values: '0x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoConsumerMessagesLost",instance="bad"}', value: 1}]

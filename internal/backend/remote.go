@@ -85,6 +85,7 @@ type ReadResult struct {
 
 	Stored    uint64 // with ReadOffset, if Found
 	Found     bool
+	Missed    partition.Missed
 	Oldest    partition.Bound
 	Consumers []partition.Consumer
 	Forecast  partition.Forecast

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"strings"
+	"time"
 
 	"galgo"
 	"galgo/internal/api/adminapi"
@@ -22,6 +23,9 @@ func (b *Broker) SetProblemFinder(f ProblemFinder) { b.problems = f }
 
 // ProblemFinder may return nil. It checks no permission.
 func (q *Query) ProblemFinder() ProblemFinder { return q.conn.broker.problems }
+
+// lossShown is how long the loss of messages to a consumer or a queue stays a problem.
+const lossShown = 24 * time.Hour
 
 // heldTopicsMax limits a node's problems about retention.
 const heldTopicsMax = 10
@@ -53,6 +57,22 @@ func (b *Broker) CheckHolds(ctx context.Context, l *problem.List) {
 				p.Examples, p.Private = []uint64{first.Group}, true
 			}
 		}
+	}
+}
+
+// CheckLosses reports the consumers that this node has lately told of a loss.
+func (b *Broker) CheckLosses(l *problem.List) {
+	view := b.backend.View()
+	for _, loss := range b.groups.RecentLosses() {
+		p, exists := view.PartitionOf(loss.Partition.Group)
+		if !exists || b.clock.Now().Sub(loss.At) >= lossShown {
+			continue
+		}
+		t, _ := view.TopicOf(p)
+		stream, _ := view.Stream(galgo.NumericID(p.Stream))
+		added := l.Add(problem.ConsumerLost, "", "%s %q has found in the last 24 hours that messages of topic %q were deleted before it read them",
+			loss.Kind, loss.Consumer, Entry{Stream: stream, Topic: t}.FullName())
+		added.Examples, added.Private = []uint64{p.Group}, true
 	}
 }
 

@@ -12,8 +12,6 @@ import (
 const (
 	// queueBehindAge is how long a ready message waits before that is a problem. The alert GalgoQueueBehind has the same number.
 	queueBehindAge = 15 * time.Minute
-	// queueRemovalShown is how long the removal of unfinished messages stays a problem.
-	queueRemovalShown = 24 * time.Hour
 	// queueProblemsMax limits the queues that a node names for one problem.
 	queueProblemsMax = 10
 )
@@ -53,7 +51,7 @@ var queueProblems = []struct {
 	{problem.QueueNearlyFull, "is near the limit " + dispatch.LimitTracked + " or " + dispatch.LimitReasons,
 		func(l *QueueLoad, _ time.Time) bool { return l.NearlyFull && !l.Full }},
 	{problem.QueueRemoved, "has lost unfinished messages to retention, a trim or a purge in the last 24 hours",
-		func(l *QueueLoad, now time.Time) bool { return now.Sub(l.RemovedAt) < queueRemovalShown }},
+		func(l *QueueLoad, now time.Time) bool { return now.Sub(l.RemovedAt) < lossShown }},
 	{problem.QueueBehind, "has a message that has been ready for more than 15 minutes",
 		func(l *QueueLoad, _ time.Time) bool { return l.Age > queueBehindAge && !l.AllLeased && !l.Paused }},
 	{problem.QueueBehind, "is paused, and more than 15 minutes behind",

@@ -51,7 +51,11 @@ func (q *Query) Transform(r adminapi.TransformRequest) (adminapi.TransformResult
 	}
 	position, err := t.position()
 	stats := t.StatsOf(t.source)
-	return adminapi.TransformResult{TransformPosition: position, First: stats.IntactFrom(stats.AfterRemains())}, err
+	result := adminapi.TransformResult{TransformPosition: position, First: stats.IntactFrom(stats.AfterRemains())}
+	if position.Offset == 0 {
+		result.Purged = t.conn.consumer.PurgedOf(t.view, r.Group, t.source)
+	}
+	return result, err
 }
 
 func (t *transformation) findSource() error {

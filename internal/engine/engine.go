@@ -463,10 +463,7 @@ func (e *Engine) Offset(group uint64, kind galgo.ConsumerKind, key uint32, done 
 		e.Locator.offset(group, kind, key, done)
 		return
 	}
-	e.read(group, func(d *data.Shard) {
-		stored, current, found, code := d.Offset(vsr.GroupID(group), kind, key)
-		done(partition.OffsetReply{Code: code, Found: found, Stored: stored, Current: current})
-	}, func() { done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}) })
+	e.read(group, func(d *data.Shard) { done(d.Offset(vsr.GroupID(group), kind, key)) }, func() { done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}) })
 }
 
 // read runs f on the event loop of a group, once the group has applied every op that this node has

@@ -318,7 +318,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random, IsRemote: e.Locator.IsRemote, Histories: o.histories(e),
 		Clocks: o.Clocks, QueueBytes: e.Memory.ShardQueueBytes, Applied: o.Applied,
 		NeverGathered: e.neverGathered(), AwaitsRaise: func() bool { return e.View().Level() < e.levelServed },
-		KnowsFloors: func() bool { return e.View().Level().Has(schema.QueueFloors) },
+		Level:       func() schema.Level { return e.View().Level() },
 		UnsyncedMax: max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
 	if err != nil {

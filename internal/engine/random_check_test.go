@@ -42,7 +42,8 @@ func (l *lives) read(g *lifeGroup) (got []string, stored map[uint32]uint64) {
 	}
 	stored = map[uint32]uint64{}
 	for key := range uint32(3) {
-		if value, _, found, _ := d.Offset(id, galgo.ConsumerSingle, key); found {
+		r := d.Offset(id, galgo.ConsumerSingle, key)
+		if value := r.Stored; r.Found {
 			stored[key] = value
 		}
 	}

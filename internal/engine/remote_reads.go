@@ -52,7 +52,7 @@ func (l *Locator) offset(group uint64, kind galgo.ConsumerKind, key uint32, done
 			done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted})
 			return
 		}
-		done(partition.OffsetReply{Found: r.Found, Stored: r.Stored, Current: r.Stats.CurrentOffset, Op: r.Stats.Applied})
+		done(partition.OffsetReply{Found: r.Found, Stored: r.Stored, Missed: r.Missed, Current: r.Stats.CurrentOffset, Op: r.Stats.Applied})
 	})
 }
 
@@ -143,7 +143,8 @@ func (l *Locator) serve(d *data.Shard, r *backend.Read, lenient bool) (result ba
 	switch {
 	case !served:
 	case r.What == backend.ReadOffset:
-		result.Stored, _, result.Found, _ = d.Offset(id, r.Kind, r.Key)
+		o := d.Offset(id, r.Kind, r.Key)
+		result.Stored, result.Found, result.Missed = o.Stored, o.Found, o.Missed
 	case r.What == backend.ReadOldest:
 		_, result.Oldest, served = d.Oldest(id, int(min(r.Value, segmentsAtOnce)))
 	case r.What == backend.ReadForgotten:

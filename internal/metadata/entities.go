@@ -66,7 +66,10 @@ type Partition struct {
 
 // Incarnation identifies the offsets of the partition. It is not 0, and changes when they begin at 0 again: with a purge,
 // and when the partition is deleted and created again. No other partition has the same value.
-func (p *Partition) Incarnation() uint64 { return p.Group + p.PurgeGeneration<<40 }
+func (p *Partition) Incarnation() uint64 { return p.Group + p.PurgeGeneration<<incarnationShift }
+
+// incarnationShift is above the bits of any group id.
+const incarnationShift = 40
 
 func (p *Partition) key() partitionKey { return keyOfTopic(p.Stream, p.Topic).partition(p.ID) }
 

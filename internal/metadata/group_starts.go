@@ -12,14 +12,20 @@ import (
 )
 
 // A stored offset names a message that a group has read, so a group has none in a partition that was empty so far. To tell it
-// what was deleted there since, the metadata records where each partition began when the group was created.
+// what was deleted there since, the metadata records where each partition began when the group was created. For a group whose
+// commits a purge rewinds, it records where that was in the purged messages.
 
 // UnknownStart is the offset of a partition whose replicas the primary has not heard of lately.
 const UnknownStart = math.MaxUint64
 
-// Start is the first offset that a partition had. A group lists only those that are not 0, so partitions that are added or
-// purged later need no entry.
+// Start is the first offset that a group needs, in the present incarnation of a partition or in a purged one. A group need not
+// list offset 0 of the first incarnation, so partitions that are added later have no entry.
 type Start struct{ Incarnation, Offset uint64 }
+
+// Generation returns the purge generation that the offset belongs to.
+func (s Start) Generation() uint64 { return s.Incarnation >> incarnationShift }
+
+func (s Start) partition() uint64 { return s.Incarnation % (1 << incarnationShift) }
 
 const (
 	startSize = 16
@@ -27,9 +33,10 @@ const (
 	startsMax = 4096
 )
 
-// groupStarts has no entry for a group that a coordinator, a bundle or a restore has made, or that is from below Level7.
+// groupStarts has no entry for a group that a coordinator, a bundle or a restore has made, or that is from below Level7, unless a
+// purge has rewound its commits.
 type groupStarts struct {
-	lists cow.Map[groupKey, []Start] // each by incarnation
+	lists cow.Map[groupKey, []Start] // each by partition
 	bytes int
 }
 
@@ -49,17 +56,26 @@ func (gs *groupStarts) remove(key groupKey) {
 	}
 }
 
-func compareStarts(a, b Start) int { return cmp.Compare(a.Incarnation, b.Incarnation) }
+func compareStarts(a, b Start) int { return cmp.Compare(a.partition(), b.partition()) }
 
-// StartOf returns the first offset that a group needs from a partition in which it has stored none. It may be UnknownStart.
-// isKept is false for a group without starts.
-func (v *View) StartOf(g *ConsumerGroup, p *Partition) (offset uint64, isKept bool) {
-	list, isKept := cow.Get(v.s.groups.starts.lists, g.key())
-	i, listed := slices.BinarySearchFunc(list, Start{Incarnation: p.Incarnation()}, compareStarts)
+func findStart(list []Start, p *Partition) (start Start, listed bool) {
+	start = Start{Incarnation: p.Group}
+	i, listed := slices.BinarySearchFunc(list, start, compareStarts)
 	if listed {
-		return list[i].Offset, true
+		start = list[i]
 	}
-	return 0, isKept
+	return start, listed
+}
+
+// StartOf returns the start of a group in a partition of which it has committed no message. Its offset may be UnknownStart.
+func (v *View) StartOf(g *ConsumerGroup, p *Partition) (_ Start, isKept bool) {
+	list, isKept := cow.Get(v.s.groups.starts.lists, g.key())
+	start, listed := findStart(list, p)
+	if !g.KeepsOffsets() {
+		return start, isKept
+	}
+	_, isCommitted := g.Subscription.Offset(p.ID) // Such commits also expire, and are deleted in other ways.
+	return start, listed && isCommitted
 }
 
 // CreateGroupWithStarts completes the body that Admit returns for CreateConsumerGroup. first may return UnknownStart.
@@ -72,7 +88,7 @@ func (v *View) CreateGroupWithStarts(body []byte, first func(*Partition) uint64)
 	var list []Start
 	for p := range v.Partitions(t) {
 		offset := first(p)
-		if offset > 0 {
+		if offset > 0 || p.PurgeGeneration > 0 {
 			list = append(list, Start{p.Incarnation(), offset})
 		}
 	}
@@ -117,9 +133,9 @@ func (s *state) keepStarts(g *ConsumerGroup, list []Start) {
 // appendStarts appends
 //
 //	size  field
-//	   4  starts       count; each, ascending:
+//	   4  starts       count; each, ascending by partition:
 //	   8    incarnation
-//	   8    offset     not 0; all ones if it is unknown
+//	   8    offset     all ones if it is unknown
 func appendStarts(b []byte, list []Start) []byte {
 	b = le.AppendUint32(b, uint32(len(list)))
 	for _, s := range list {
@@ -131,8 +147,8 @@ func appendStarts(b []byte, list []Start) []byte {
 func readStarts(r *stored.Reader) (list []Start) {
 	for i := range r.Count(startsMax, startSize) {
 		s := Start{r.Uint64(), r.Uint64()}
-		if s.Offset == 0 || i > 0 && s.Incarnation <= list[i-1].Incarnation {
-			r.Fail(stored.ErrCorrupt, "the start %d of a consumer group is 0 or out of order", i)
+		if i > 0 && compareStarts(s, list[i-1]) <= 0 {
+			r.Fail(stored.ErrCorrupt, "the start %d of a consumer group is out of order", i)
 		}
 		list = append(list, s)
 	}
@@ -166,7 +182,7 @@ func DecodeStartChange(body []byte) (StartChange, error) {
 	return c, r.End()
 }
 
-// moveGroupStart ignores a change whose partition or group is gone. It also forgets the entries of purged and deleted partitions.
+// moveGroupStart ignores a change whose partition or group is gone.
 func (s *state) moveGroupStart(c StartChange) Output {
 	done := Output{Body: schema.AppendResultOK(nil)}
 	p, exists := s.catalog.PartitionOf(c.Partition)
@@ -178,24 +194,48 @@ func (s *state) moveGroupStart(c StartChange) Output {
 	if exists && (g.hasBegun() || s.size() < StateMax-growthMax) {
 		s.groups.noteBeginning(g, s.timestamp)
 	}
-	old, isKept := cow.Get(s.groups.starts.lists, key)
-	if !isKept {
+	if !cow.Has(s.groups.starts.lists, key) {
 		return done
 	}
 	t, _ := s.catalog.TopicOf(p)
-	var list []Start
-	for other := range s.catalog.Partitions(t) {
-		i, listed := slices.BinarySearchFunc(old, Start{Incarnation: other.Incarnation()}, compareStarts)
-		if listed && other.ID != p.ID {
-			list = append(list, old[i])
+	s.changeStarts(t, g, func(other *Partition, start Start, listed bool) (Start, bool) {
+		if other.ID == p.ID {
+			return c.Start, c.Offset > 0 || p.PurgeGeneration > 0
 		}
+		return start, listed
+	})
+	return done
+}
+
+// startAtCommits precedes the purge of a topic, which rewinds the commits that the metadata has.
+func (s *state) startAtCommits(t *Topic) {
+	for _, g := range slices.Collect(s.groups.ConsumerGroups(t)) {
+		if !g.KeepsOffsets() || !s.level.Has(schema.ReportedLosses) {
+			continue
+		}
+		s.changeStarts(t, g, func(p *Partition, start Start, listed bool) (Start, bool) {
+			o, isCommitted := g.Subscription.Offset(p.ID)
+			if listed && o.Next <= 0 { // It has read nothing since an earlier purge.
+				return start, isCommitted
+			}
+			return Start{p.Incarnation(), uint64(max(o.Next, 0))}, isCommitted
+		})
 	}
-	if c.Offset > 0 {
-		list = append(list, c.Start)
+}
+
+// changeStarts lists what change returns for each partition, and so forgets the deleted ones.
+func (s *state) changeStarts(t *Topic, g *ConsumerGroup, change func(p *Partition, start Start, listed bool) (Start, bool)) {
+	old, _ := cow.Get(s.groups.starts.lists, g.key())
+	var list []Start
+	for p := range s.catalog.Partitions(t) {
+		start, listed := findStart(old, p)
+		start, listed = change(p, start, listed)
+		if listed {
+			list = append(list, start)
+		}
 	}
 	slices.SortFunc(list, compareStarts)
 	s.keepStarts(g, list)
-	return done
 }
 
 // appendGroupStarts appends

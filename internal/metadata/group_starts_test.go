@@ -24,8 +24,8 @@ func TestAGroupKeepsItsStartsUntilItIsDeleted(t *testing.T) {
 		t.Helper()
 		r.m = restored(t, r.m)
 		got, kept := r.m.View().StartOf(g, of)
-		if got != offset || kept != isKept {
-			t.Errorf("%s: the start is %d, %t; want %d, %t", step, got, kept, offset, isKept)
+		if got.Offset != offset || kept != isKept {
+			t.Errorf("%s: the start is %d, %t; want %d, %t", step, got.Offset, kept, offset, isKept)
 		}
 	}
 	move := func(incarnation, offset uint64) {
@@ -34,7 +34,7 @@ func TestAGroupKeepsItsStartsUntilItIsDeleted(t *testing.T) {
 	want("created", p, 30, true)
 	purged := *p
 	purged.PurgeGeneration++
-	want("after a purge", &purged, 0, true)
+	want("after a purge", &purged, 30, true)
 	move(purged.Incarnation(), 40)
 	want("moved in another incarnation", p, 30, true)
 	move(p.Incarnation(), 50)

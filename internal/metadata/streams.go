@@ -118,6 +118,7 @@ func (m *Machine) purgeStream(c call, req schema.StreamRequest) result {
 // purge increments the purge generation of each partition of the topic.
 func (s *state) purge(t *Topic, changes []Change) []Change {
 	s.consumers.forgetTopic(t)
+	s.startAtCommits(t)
 	changes = s.catalog.purge(t, s.level, changes)
 	s.rewindSubscriptions(t)
 	return changes

@@ -78,6 +78,7 @@ func (f *problemFinder) examine() *problem.Report {
 	n.broker.CheckLimits(&x.List, x.name)
 	n.broker.CheckHolds(f.work, &x.List)
 	n.broker.CheckMirrorHolds(&x.List)
+	n.broker.CheckLosses(&x.List)
 	n.broker.CheckPromisedReplicas(&x.List)
 	n.broker.CheckQueues(f.work, &x.List)
 	n.broker.CheckKeyPlaces(f.work, &x.List)

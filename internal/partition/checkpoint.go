@@ -33,6 +33,7 @@ type Checkpoint struct {
 	cleaned     cleanerState
 	imports     importPhase
 	history     historyState
+	purges      purgeRecord
 
 	transactions TransactionState
 	queues       []byte // see queue.Table.Append
@@ -44,7 +45,7 @@ type Checkpoint struct {
 //	  0     4  magic         "GPCK"
 //	  4     4  version       1; 2 if records are deleted; 3 after OpRaise; 4 after compaction; 5 after an import;
 //	                         6 after a transaction; 7 after an operation of level 5; 8 with charged offsets; 9 with queues;
-//	                         10 after OpSource, a gap or thinning; 11 with uploads
+//	                         10 after OpSource, a gap or thinning; 11 with uploads; 12 after a recorded purge
 //	  8     8  length        of the whole checkpoint, bytes
 //	 16     8  group
 //	 24     8  incarnation
@@ -83,7 +84,9 @@ type Checkpoint struct {
 //	           from version 9: the length of the queues u64, and as queue.DecodeTable says
 //	           from version 10: the last Source, or zeros; the end of the gap before the last, the start and end of the last,
 //	             the end of thinning and its last time, u64 each; u8, 1 if the last rewrite thins and has not swapped
-//	           version 11: for each segment its upload, or zeros, 72 bytes
+//	           from version 11: for each segment its upload, or zeros, 72 bytes
+//	           version 12: the generation that the last purge of messages has ended, and its end, u64 each; the consumers that
+//	             purges have left without an offset: count u32, and ascending { kind u8, key u32, missed offsets u64 }
 //	end-8   8  checksum      XXH3-64 of all preceding bytes
 const (
 	checkpointMagic      = 0x4b435047 // "GPCK"
@@ -98,6 +101,7 @@ const (
 	checkpointQueues     = 9
 	checkpointCopied     = 10
 	checkpointUploaded   = 11
+	checkpointPurged     = 12
 	checkpointHeader     = 88
 	checkpointTrailer    = 8
 	segmentStateSize     = 48
@@ -120,6 +124,7 @@ func (m *Machine) State() *Checkpoint {
 		cleaned:     m.cleaned.export(),
 		imports:     m.imports,
 		history:     m.history,
+		purges:      m.purges.clone(),
 
 		transactions: m.Transactions.State(),
 		queues:       m.Queues.Append(nil),
@@ -155,6 +160,9 @@ func (c *Checkpoint) Size() int {
 		n += c.raisedSize() + c.compactedSize() + 8
 	case checkpointTransacted:
 		n += c.raisedSize() + c.compactedSize() + 8 + c.transactions.Size()
+	case checkpointPurged:
+		n += c.purges.size()
+		fallthrough
 	case checkpointUploaded:
 		n += len(c.Segments) * UploadSize
 		fallthrough
@@ -209,7 +217,7 @@ func (c *Checkpoint) Append(b []byte) []byte {
 		b = c.appendCompacted(c.appendRaised(b))
 	case checkpointImported:
 		b = le.AppendUint64(c.appendCompacted(c.appendRaised(b)), uint64(c.imports))
-	case checkpointTransacted, checkpointHistory, checkpointCharged, checkpointQueues, checkpointCopied, checkpointUploaded:
+	case checkpointTransacted, checkpointHistory, checkpointCharged, checkpointQueues, checkpointCopied, checkpointUploaded, checkpointPurged:
 		b = c.transactions.Append(le.AppendUint64(c.appendCompacted(c.appendRaised(b)), uint64(c.imports)))
 	}
 	if c.version() >= checkpointHistory {
@@ -228,6 +236,9 @@ func (c *Checkpoint) Append(b []byte) []byte {
 		for i := range c.Segments {
 			b = c.Segments[i].Upload.Append(b)
 		}
+	}
+	if c.version() >= checkpointPurged {
+		b = c.purges.append(b)
 	}
 	return le.AppendUint64(b, xxh3.Hash(b[start:]))
 }
@@ -299,7 +310,7 @@ func decodeCheckpoint(b []byte, validate func(*Checkpoint) error) (*Checkpoint, 
 		d.raised(c)
 		d.compacted(c)
 		d.FailIf("compaction", !c.compacted())
-	case checkpointImported, checkpointTransacted, checkpointHistory, checkpointCharged, checkpointQueues, checkpointCopied, checkpointUploaded:
+	case checkpointImported, checkpointTransacted, checkpointHistory, checkpointCharged, checkpointQueues, checkpointCopied, checkpointUploaded, checkpointPurged:
 		d.raised(c)
 		d.compacted(c)
 		if c.imports = d.importPhase(); le.Uint32(b[4:]) >= checkpointTransacted {
@@ -322,6 +333,9 @@ func decodeCheckpoint(b []byte, validate func(*Checkpoint) error) (*Checkpoint, 
 				c.Segments[i].Upload = d.upload()
 			}
 		}
+		if le.Uint32(b[4:]) >= checkpointPurged {
+			d.purges(c)
+		}
 		d.FailIf("version", c.version() != le.Uint32(b[4:]))
 	}
 	if d.End() != nil {
@@ -342,8 +356,8 @@ func checkFrame(b []byte) error {
 	if got := le.Uint32(b); got != checkpointMagic {
 		return fmt.Errorf("%w: magic %#x, want %#x", ErrCheckpoint, got, checkpointMagic)
 	}
-	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointUploaded {
-		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointUploaded)
+	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointPurged {
+		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointPurged)
 	}
 	if got := le.Uint64(b[8:]); got != uint64(len(b)) {
 		return fmt.Errorf("%w: it has %d bytes, want %d as in its header", ErrCheckpoint, len(b), got)
@@ -512,6 +526,8 @@ func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.
 // compare hashes of it with those of the previous release.
 func (c *Checkpoint) version() uint32 {
 	switch {
+	case c.purges.last.End > 0:
+		return checkpointPurged
 	case c.HasUploads():
 		return checkpointUploaded
 	case c.history.source.Version > 0 || c.history.losses.Any() || c.history.thinningBegun:

@@ -89,4 +89,12 @@ func (c *consumers) remove(kind galgo.ConsumerKind, key uint32) bool {
 	return ok
 }
 
+// ReadOffset returns what the partition knows of a consumer.
+func (m *Machine) ReadOffset(kind galgo.ConsumerKind, key uint32) OffsetReply {
+	r := OffsetReply{Missed: m.missed(kind, key)}
+	r.Stored, r.Found = m.consumers.get(kind, key)
+	r.Current, _ = m.CurrentOffset()
+	return r
+}
+
 func (c *consumers) clear() { *c = newConsumers(nil, c.limit) }

@@ -39,7 +39,8 @@ func TestGoldenBytes(t *testing.T) {
 		{"store offset", StoreOffset{galgo.ConsumerGroup, true, 7, 300, 5, 0}.Append(nil), "0201070000002c010000000000000500000000000000"},
 		{"delete offset", DeleteOffset{galgo.ConsumerGroup, 258, 6}.Append(nil), "02020100000600000000000000"},
 		{"claim", Fence{258, 6}.Append(nil), "020100000600000000000000"},
-		{"purge", AppendPurge(nil, 3), "0300000000000000"},
+		{"purge", Purge{Generation: 3}.Append(nil), "0300000000000000"},
+		{"recorded purge", Purge{Generation: 3, Recorded: true}.Append(nil), "030000000000000001"},
 		{"truncate", AppendTruncate(nil, 4), "0400000000000000"},
 		{"rewrite", Rewrite{1, 2, []segment.Input{{Last: 3}, {Last: 5, Edition: 258}}, false}.Append([]byte{OpRewrite}),
 			"a8 0100000000000000 0200000000000000 0300000000000000 0000000000000000 0500000000000000 0201000000000000"},
@@ -190,7 +191,7 @@ func FuzzDecodeBodies(f *testing.F) {
 	f.Add(StoreOffset{1, true, 2, 3, 0, 0}.Append(nil))
 	f.Add(DeleteOffset{2, 2, 4}.Append(nil))
 	f.Add(Fence{2, 4}.Append(nil))
-	f.Add(AppendPurge(nil, 9))
+	f.Add(Purge{Generation: 9}.Append(nil))
 	f.Add(Rewrite{1, 2, []segment.Input{{Last: 3, Edition: 4}}, false}.Append(nil))
 	f.Add(Rewrite{1, 2, []segment.Input{{Last: 3, Edition: 4}}, true}.Append(nil))
 	f.Add(Cleaned{1, 3, 2, true, true}.Append(nil))
@@ -214,8 +215,8 @@ func FuzzDecodeBodies(f *testing.F) {
 		if d, err := DecodeDeleteOffset(b); err == nil && !bytes.Equal(d.Append(nil), b) {
 			t.Fatalf("%x decodes to %+v", b, d)
 		}
-		if g, err := DecodePurge(b); err == nil && !bytes.Equal(AppendPurge(nil, g), b) {
-			t.Fatalf("%x decodes to %d", b, g)
+		if p, err := DecodePurge(b); err == nil && !bytes.Equal(p.Append(nil), b) {
+			t.Fatalf("%x decodes to %+v", b, p)
 		}
 		if s, err := DecodeSeal(b); err == nil && !bytes.Equal(AppendSeal(nil, s), b) {
 			t.Fatalf("%x decodes to %d", b, s)

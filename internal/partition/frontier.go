@@ -176,8 +176,9 @@ func (f *Frontier) Inherit(e Entry) {
 			f.NoteHistory(h)
 		}
 	case OpPurge, OpPurgeMessages:
-		if generation, err := DecodePurge(e.Body); err == nil {
-			f.NotePurge(generation)
+		p, err := DecodePurge(e.Body)
+		if err == nil {
+			f.NotePurge(p.Generation)
 		}
 	case OpSeal:
 		if base, err := DecodeSeal(e.Body); err == nil {
@@ -247,7 +248,8 @@ func (m *Machine) CheckStore(kind galgo.ConsumerKind, key uint32, offset, payer 
 // CheckDelete returns CodeConsumerOffsetNotFound if the consumer has no offset to
 // delete.
 func (m *Machine) CheckDelete(kind galgo.ConsumerKind, key uint32) galgo.Code {
-	if _, ok := m.consumers.find(kind, key); !ok {
+	_, isStored := m.consumers.find(kind, key)
+	if !isStored && !m.missed(kind, key).Known {
 		return galgo.CodeConsumerOffsetNotFound
 	}
 	return galgo.CodeOK

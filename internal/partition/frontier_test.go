@@ -100,7 +100,7 @@ func TestFrontierNeverMovesBack(t *testing.T) {
 	stamps(r.m, 50, 1)
 	panics("not a batch", func() { r.m.Frontier().Stamp([]byte("x"), 60) })
 	// A purge that another primary ordered is applied: times go on.
-	r.apply(Entry{Operation: OpPurge, Body: AppendPurge(nil, 2)})
+	r.apply(Entry{Operation: OpPurge, Body: Purge{Generation: 2}.Append(nil)})
 	panics("batch stamped 50 after one stamped 50", func() { r.m.Frontier().Stamp(batch(), 50) })
 	stamps(r.m, 60, 0)
 
@@ -113,7 +113,7 @@ func TestFrontierNeverMovesBack(t *testing.T) {
 	panics("expected offset 0", func() { r.m.Frontier().Inherit(inherited(1, 70)) })
 	panics("time above 10", func() { r.m.Frontier().Inherit(inherited(0, 10)) })
 	r.m.Frontier().Inherit(inherited(0, 70))
-	r.m.Frontier().Inherit(Entry{Operation: OpPurge, Body: AppendPurge(nil, 3)})
+	r.m.Frontier().Inherit(Entry{Operation: OpPurge, Body: Purge{Generation: 3}.Append(nil)})
 	stamps(r.m, 80, 0)
 	f := Frontier{generation: 5}
 	if f.applied(&Entry{}, loaded(segment.Manifest{Time: 9}).Store()); f.generation != 5 || f.time != 9 {

@@ -132,7 +132,7 @@ func (r *rig) deleteOffset(kind galgo.ConsumerKind, key uint32) galgo.Code {
 
 func (r *rig) purge(generation uint64) {
 	r.m.Frontier().NotePurge(generation)
-	r.apply(Entry{Operation: OpPurge, Body: AppendPurge(nil, generation)})
+	r.apply(Entry{Operation: OpPurge, Body: Purge{Generation: generation}.Append(nil)})
 }
 
 func (r *rig) truncate(upTo uint64) {

@@ -141,7 +141,7 @@ func TestProducersOutliveAPurgeOfLevel5(t *testing.T) {
 		r := newRig(t, smallConfig(d))
 		r.apply(Entry{Operation: OpRaise, Timestamp: r.time})
 		r.sendAs(client, 1, 3, 8)
-		r.apply(Entry{Operation: operation, Body: AppendPurge(nil, 1)})
+		r.apply(Entry{Operation: operation, Body: Purge{Generation: 1}.Append(nil)})
 		r.must(r.save())
 		r.must(r.reopen(d))
 		if got, _ := r.m.CheckIdempotent(client, 1); got != want {

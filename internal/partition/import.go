@@ -110,6 +110,7 @@ func applyImport(m *Machine, e *Entry) Result {
 	}
 	for _, o := range op.end.Offsets {
 		m.consumers.store(o, e.Timestamp)
+		m.purges.forget(o.Kind, o.Key)
 	}
 	return Result{}
 }

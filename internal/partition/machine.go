@@ -23,6 +23,7 @@ type Machine struct {
 	cleaned     cleanerState
 	imports     importPhase
 	history     historyState
+	purges      purgeRecord
 
 	Transactions Transactions
 	Queues       queue.Table
@@ -174,6 +175,7 @@ func (m *Machine) applyStoreOffset(e *Entry) Result {
 	if code == galgo.CodeOK {
 		m.consumers.noteReplaced(s, e.Op)
 		m.consumers.store(s, m.storeTime(e))
+		m.purges.forget(s.Kind, s.Key)
 	}
 	return Result{Code: code}
 }
@@ -192,6 +194,7 @@ func (m *Machine) applyDeleteOffset(e *Entry) Result {
 	} else if code := m.ownerEpochs.fence(d.Kind, d.Key, d.OwnerEpoch); code != galgo.CodeOK {
 		return Result{Code: code}
 	}
+	m.purges.forget(d.Kind, d.Key)
 	if stored := m.consumers.remove(d.Kind, d.Key); !stored && !claimed {
 		return Result{Code: galgo.CodeConsumerOffsetNotFound}
 	}
@@ -201,13 +204,12 @@ func (m *Machine) applyDeleteOffset(e *Entry) Result {
 // applyPurge empties the partition: offsets start at 0 again, and stored offsets are forgotten. OpPurge forgets the
 // producers too. Owner epochs stay, so former members of consumer groups remain fenced.
 func (m *Machine) applyPurge(e *Entry) Result {
-	generation := decoded(m, e, DecodePurge)
+	p := decoded(m, e, DecodePurge)
+	generation := p.Generation
 	if generation <= m.Generation() {
 		return Result{}
 	}
-	if m.NextOffset() > 0 {
-		m.stats.purged.Store(&PurgedLog{m.Generation(), m.Transactions.aborted.SkipBack(m.NextOffset())})
-	}
+	m.notePurge(p)
 	m.Queues.Purge(m.QueueLog(e.Timestamp))
 	m.log.purge(generation, e.Op)
 	m.consumers.clear()

@@ -168,7 +168,7 @@ func TestPurgeWithSendsInFlight(t *testing.T) {
 		t.Fatalf("send behind a purge in flight at %d, want 0", base)
 	}
 	r.apply(Entry{Timestamp: r.time + 1, Operation: OpSend, Offset: 5, Body: one})
-	r.apply(Entry{Operation: OpPurge, Body: AppendPurge(nil, 1)})
+	r.apply(Entry{Operation: OpPurge, Body: Purge{Generation: 1}.Append(nil)})
 	r.apply(Entry{Timestamp: r.time + 2, Operation: OpSend, Offset: 0, Body: two})
 	if got := r.poll(galgo.FromFirst(), 10); len(got) != 2 || got[0].number != 200 {
 		t.Fatalf("polled %v, want the two messages behind the purge", got)

@@ -58,6 +58,7 @@ func load(cfg Config, c *Checkpoint) (*Machine, error) {
 		cleaned:     c.cleaned.export(),
 		imports:     c.imports,
 		history:     c.history,
+		purges:      c.purges.clone(),
 		frontier:    Frontier{group: cfg.Group, partition: cfg.Partition, segmentSize: store.Config().SegmentSize},
 	}
 	m.log.deletedBelow = c.Low + c.deleted
@@ -69,6 +70,9 @@ func load(cfg Config, c *Checkpoint) (*Machine, error) {
 	m.producers.retired = c.retired.load()
 	m.log.sourceFirst, m.log.sourceRemains = &m.stats.SourceFirst, &m.stats.SourceRemains
 	m.stats.usage = store.Usage()
+	if c.purges.last.End > 0 {
+		m.stats.purged.Store(new(c.purges.last))
+	}
 	m.Recovered()
 	m.ResetFrontier()
 	m.publish()

@@ -13,7 +13,7 @@ import (
 const (
 	OpNone           uint8 = 0
 	OpTruncate       uint8 = 68  // body: AppendTruncate
-	OpPurge          uint8 = 112 // body: AppendPurge
+	OpPurge          uint8 = 112 // body: Purge
 	OpSend           uint8 = 160 // body: the stamped batch record, as stored and polled
 	OpStoreOffset    uint8 = 161 // body: StoreOffset
 	OpDeleteOffset   uint8 = 162 // body: DeleteOffset
@@ -31,7 +31,7 @@ const (
 	OpEndTransaction uint8 = 174 // body: TransactionEnd
 	OpAbortedRemoved uint8 = 175 // body: AbortedRemoved
 	OpHistory        uint8 = 176 // body: History
-	OpPurgeMessages  uint8 = 177 // body: AppendPurge; an OpPurge that keeps the producers. It needs level 5, and OpRaise
+	OpPurgeMessages  uint8 = 177 // body: Purge; an OpPurge that keeps the producers. It needs level 5, and OpRaise
 	OpQueue          uint8 = 178 // body: QueueOp
 	OpImportQueue    uint8 = 179 // body: queue.Part
 	OpSource         uint8 = 180 // body: Source
@@ -166,18 +166,33 @@ func DecodeFence(b []byte) (Fence, error) {
 	return Fence{Key: binary.LittleEndian.Uint32(b), OwnerEpoch: binary.LittleEndian.Uint64(b[4:])}, nil
 }
 
-// AppendPurge appends the body of OpPurge: the generation, u64. A purge takes effect only if its
-// generation is above the last one applied, so proposing it again is harmless.
-func AppendPurge(b []byte, generation uint64) []byte {
-	return binary.LittleEndian.AppendUint64(b, generation)
+// Purge is the body of OpPurge and OpPurgeMessages. It takes effect only if its generation is above the last one applied, so
+// proposing it again is harmless.
+//
+//	off  size  field
+//	  0     8  generation
+//	  8     1  recorded    1: the partition remembers what consumers have missed; else left out. It needs level 7, and OpRaise
+type Purge struct {
+	Generation uint64
+	Recorded   bool
+}
+
+// Append encodes the operation as the body of a log entry, and appends it to b.
+func (p Purge) Append(b []byte) []byte {
+	b = binary.LittleEndian.AppendUint64(b, p.Generation)
+	if p.Recorded {
+		b = append(b, 1)
+	}
+	return b
 }
 
 // DecodePurge reads the body of OpPurge.
-func DecodePurge(b []byte) (generation uint64, err error) {
-	if len(b) != PurgeSize {
-		return 0, fmt.Errorf("partition: purge body has %d bytes, want %d", len(b), PurgeSize)
+func DecodePurge(b []byte) (Purge, error) {
+	recorded := len(b) == PurgeSize+1 && b[PurgeSize] == 1
+	if len(b) != PurgeSize && !recorded {
+		return Purge{}, fmt.Errorf("partition: purge body has %d bytes, want %d, or a last byte of 1 after them", len(b), PurgeSize)
 	}
-	return binary.LittleEndian.Uint64(b), nil
+	return Purge{binary.LittleEndian.Uint64(b), recorded}, nil
 }
 
 // AppendTruncate appends the body of OpTruncate: an offset, u64. It drops the

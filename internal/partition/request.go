@@ -76,6 +76,7 @@ type OffsetReply struct {
 	Code    galgo.Code
 	Found   bool
 	Stored  uint64
+	Missed  Missed // of a read that has found no offset
 	Current uint64 // offset of the last committed message, 0 when empty
 	Op      uint64
 	Queue   *queue.Reply // of a QueueOp

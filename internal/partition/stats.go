@@ -66,9 +66,6 @@ func (s *Stats) SetPrimary(p Primary) {
 	}
 }
 
-// PurgedLog is the generation and the end offset that a partition had when it was purged.
-type PurgedLog struct{ Generation, End uint64 }
-
 // ShardUsage is how much all partitions of a shard use of its limits.
 type ShardUsage struct {
 	Surplus                             uint64 // the sum of Machine.Surplus
@@ -122,7 +119,7 @@ type Snapshot struct {
 	Offsets    uint64     // number of stored offsets, of single consumers and groups
 	Held       uint64     // see Machine.MeasureHeld
 	Shard      ShardUsage // the engine sets it
-	Purged     *PurgedLog // the last purge since Open that deleted any message; nil if none
+	Purged     *PurgedLog // the last purge that deleted any message; nil if none, or if it was below level 7 and before Open
 	Losses     Losses     // at least as new as the offsets
 
 	HeldForSource uint64 // see Machine.MeasureHeld; 0 if Remote

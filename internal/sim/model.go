@@ -382,8 +382,8 @@ func (g *groupModel) generationAt(op vsr.Op) uint64 {
 }
 
 func (m *model) learnPurge(g *groupModel, p *vsr.Prepare) error {
-	generation, err := partition.DecodePurge(p.Body)
-	g.purge(p.Op, generation)
+	purge, err := partition.DecodePurge(p.Body)
+	g.purge(p.Op, purge.Generation)
 	return err
 }
 

@@ -72,4 +72,6 @@ type TransformPosition struct {
 type TransformResult struct {
 	TransformPosition
 	First uint64 `json:"first"` // from this offset on, no committed message was deleted
+	// Purged counts the offsets that the group had not read when the partition was purged, while Offset is 0.
+	Purged uint64 `json:"purged,omitempty"`
 }

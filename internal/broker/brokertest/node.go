@@ -165,7 +165,7 @@ func (n *Node) change(view *metadata.View, c metadata.Change) {
 	case metadata.GroupRemoved:
 		delete(n.partitions, c.Group)
 	case metadata.GroupPurged:
-		n.partitions[c.Group].apply(n, partition.Entry{Operation: partition.OpPurge, Body: partition.AppendPurge(nil, c.Generation)})
+		n.partitions[c.Group].apply(n, partition.Entry{Operation: partition.OpPurge, Body: partition.Purge{Generation: c.Generation, Recorded: true}.Append(nil)})
 	}
 }
 
@@ -569,9 +569,7 @@ func (n *Node) Offset(group uint64, kind galgo.ConsumerKind, key uint32, done fu
 		p, ok := n.partitions[group]
 		reply := partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}
 		if ok {
-			reply = partition.OffsetReply{}
-			reply.Stored, reply.Found = p.StoredOffset(kind, key)
-			reply.Current, _ = p.CurrentOffset()
+			reply = p.ReadOffset(kind, key)
 		}
 		n.mu.Unlock()
 		done(reply)

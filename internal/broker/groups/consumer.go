@@ -56,6 +56,7 @@ type Service struct {
 	claims  *claims
 	early   *earlyCommits
 	losses  *reportedLosses
+	recent  *recentLosses
 }
 
 func New(cfg Config) *Service {
@@ -63,7 +64,7 @@ func New(cfg Config) *Service {
 	offsets := &offsetStore{
 		backend: cfg.Backend, queues: map[queueKey][]metadataWrite{}, running: runningCommits{clock: cfg.Clock, byOffset: map[polledOffset][]*autoCommit{}},
 	}
-	return &Service{cfg, offsets, newWaitingPolls(cfg.Polls, cfg.Limits), newClaims(cfg.Backend), new(earlyCommits), new(reportedLosses)}
+	return &Service{cfg, offsets, newWaitingPolls(cfg.Polls, cfg.Limits), newClaims(cfg.Backend), new(earlyCommits), new(reportedLosses), new(recentLosses)}
 }
 
 // Consumer serves the polls and offsets of one connection. Unless a method says otherwise, only the goroutine that
@@ -75,6 +76,7 @@ type Consumer struct {
 	claims  *claims
 	early   *earlyCommits
 	losses  *reportedLosses
+	recent  *recentLosses
 	waiter  *await.Waiter
 	fetcher *fetch.Fetcher
 	address string // for the audit log
@@ -83,7 +85,7 @@ type Consumer struct {
 
 // NewConsumer returns the consumer for a connection from the given address.
 func (s *Service) NewConsumer(w *await.Waiter, f *fetch.Fetcher, address string) Consumer {
-	return Consumer{cfg: &s.cfg, offsets: s.offsets, waiting: s.waiting, claims: s.claims, early: s.early, losses: s.losses, waiter: w, fetcher: f, address: address}
+	return Consumer{cfg: &s.cfg, offsets: s.offsets, waiting: s.waiting, claims: s.claims, early: s.early, losses: s.losses, recent: s.recent, waiter: w, fetcher: f, address: address}
 }
 
 // newInternalConsumer returns a consumer for work of the node itself.
@@ -191,6 +193,6 @@ func (c *Consumer) write(ctx context.Context, request partition.WriteHeader, bod
 	return c.awaitOffset(ctx, func(done func(partition.OffsetReply)) { c.offsets.write(request, body, done) }).Code
 }
 
-func (c *Consumer) readGroupOffset(ctx context.Context, p *metadata.Partition, group uint32) partition.OffsetReply {
-	return c.awaitOffset(ctx, func(done func(partition.OffsetReply)) { c.offsets.read(p.Group, galgo.ConsumerGroup, group, done) })
+func (c *Consumer) readOffset(ctx context.Context, p *metadata.Partition, kind galgo.ConsumerKind, key uint32) partition.OffsetReply {
+	return c.awaitOffset(ctx, func(done func(partition.OffsetReply)) { c.offsets.read(p.Group, kind, key, done) })
 }

@@ -132,6 +132,6 @@ func (c *Consumer) readAsCommit(ctx context.Context, g *metadata.ConsumerGroup, 
 	if _, _, code := c.fetcher.Peek(ctx, p, galgo.FromLast(), false); code != galgo.CodeOK {
 		return schema.CommittedOffset{}, false, code
 	}
-	r := c.readGroupOffset(ctx, p, g.ID)
+	r := c.readOffset(ctx, p, galgo.ConsumerGroup, g.ID)
 	return schema.CommittedOffset{Partition: p.ID, Next: int64(r.Stored) + 1, Epoch: metadata.NoEpoch}, r.Found, r.Code
 }

@@ -216,7 +216,7 @@ func (m *LagMeter) prune(view *metadata.View) {
 
 // position returns where a group continues in a partition, without the time of that message.
 func (c *Consumer) position(ctx context.Context, p *metadata.Partition, group uint32) (PartitionLag, fetch.Span, galgo.Code) {
-	o := c.readGroupOffset(ctx, p, group)
+	o := c.readOffset(ctx, p, galgo.ConsumerGroup, group)
 	if o.Code != galgo.CodeOK {
 		return PartitionLag{}, fetch.Span{}, galgo.CodeTransientNotAccepted
 	}

@@ -75,17 +75,21 @@ func (f *fetching) locateTarget(ctx context.Context, i int) (l Location, code ga
 		return l, galgo.CodePartitionNotFound
 	}
 	l.Incarnation, l.Commit = p.Incarnation(), unknown
+	var stored partition.OffsetReply
 	if g != nil {
 		l.Generation = g.Generation
 		if _, code := f.c.fence(ctx, &f.who, f.view, g, p); code != galgo.CodeOK && code != galgo.CodeConsumerGroupPartitionNotOwned {
 			return l, code
 		}
-		switch r := f.c.readGroupOffset(ctx, p, g.ID); {
-		case r.Code != galgo.CodeOK:
-			return l, r.Code
-		case r.Found:
-			l.Commit = r.Stored + 1
-		}
+	}
+	if g != nil || p.PurgeGeneration > 0 {
+		stored = f.c.readOffset(ctx, p, f.Consumer.Kind, f.cursors[i].key)
+	}
+	switch {
+	case stored.Code != galgo.CodeOK:
+		return l, stored.Code
+	case stored.Found && g != nil:
+		l.Commit = stored.Stored + 1
 	}
 	// Compaction may have removed the message at an offset, and only a read finds the next one.
 	spot, span, code := f.c.fetcher.Peek(ctx, p, t.Strategy, t.Strategy.Kind == galgo.PollFromOffset)
@@ -99,8 +103,8 @@ func (f *fetching) locateTarget(ctx context.Context, i int) (l Location, code ga
 	l.First, l.End, l.Offset, l.Aborted = span.First, span.End, spot.Offset, span.First-stats.IntactFrom(span.First)
 	if old := t.Expect.Incarnation; old != 0 && old != l.Incarnation {
 		l.Lost = f.c.purgedFrom(p, old, t.Strategy.Value)
-	} else if g != nil && l.Commit == unknown && code == galgo.CodeOK && g.Owns(f.who.Member, p.ID) {
-		l.Lost = f.c.missedBefore(f.view, g, p, l.First, l.First-l.Aborted)
+	} else if !stored.Found && code == galgo.CodeOK && (g == nil || g.Owns(f.who.Member, p.ID)) {
+		l.Lost = f.c.missedBefore(f.view, g, p, stored.Missed, l.First, l.First-l.Aborted)
 	}
 	return l, code
 }

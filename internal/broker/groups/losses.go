@@ -10,7 +10,6 @@ import (
 	"galgo/internal/broker/memo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/partition"
 )
 
 // reportedLosses has the loss that this node has last reported to each reader. To forget one costs only a second report.
@@ -23,14 +22,15 @@ type lossReader struct {
 }
 
 type reportedLoss struct {
-	generation, from uint64
-	reported         bool
-	to               uint64 // where the poll after the report has gone on; 0 until then
+	generation uint64
+	from       int64 // below 0 after a purge
+	reported   bool
+	to         uint64 // where the poll after the report has gone on; 0 until then
 }
 
 // covers reports whether a poll needs no other report. The one after a report never does, however much more is gone by then,
 // or a partition that deletes without a pause would never let it pass.
-func (r reportedLoss) covers(generation, from, to uint64) bool {
+func (r reportedLoss) covers(generation uint64, from int64, to uint64) bool {
 	return r.reported && r.generation == generation && r.from == from && (r.to == 0 || r.to == to)
 }
 
@@ -39,31 +39,38 @@ func (r reportedLoss) covers(generation, from, to uint64) bool {
 // Such a consumer does not know where it is, and a response has no field for a loss, so only an error can tell it. The error
 // comes once, because Iggy's clients have no setting like Kafka's auto.offset.reset, and would stay stuck.
 func (c *Consumer) reportLoss(ctx context.Context, view *metadata.View, user schema.Actor, consumer galgo.Consumer, source pollSource, polled fetch.Span) galgo.Code {
+	p := source.partition
+	if polled.Generation != p.PurgeGeneration { // The partition can apply a purge before the local metadata does.
+		return galgo.CodeTransientNotAccepted
+	}
 	count, code := c.countLost(ctx, view, consumer.Kind, source, polled.First)
 	if count == 0 {
 		return code
 	}
-	p := source.partition
 	reader := lossReader{polledOffset{p.Group, consumer.Kind, source.key}, user}
-	loss := reportedLoss{generation: polled.Generation, from: polled.First - count, reported: true}
+	loss := reportedLoss{generation: polled.Generation, from: int64(polled.First - count), reported: true}
 	if c.losses.Get(reader).covers(loss.generation, loss.from, polled.First) {
 		loss.to = polled.First
 		c.losses.Set(reader, loss)
 		return galgo.CodeOK
 	}
+	if ctx.Err() != nil { // Nobody is left to receive the report, so the next poll must get it.
+		return galgo.CodeTransientNotAccepted
+	}
 	c.losses.Set(reader, loss)
-	c.cfg.Warn("a consumer has lost messages, which were deleted before it read them; to keep such messages, give the topic keep.unread=true",
-		append(audit.Offset(view, consumer, galgo.NumericID(p.Stream), galgo.NumericID(p.Topic), p.ID), slog.Uint64("from", loss.from), slog.Uint64("count", count))...)
+	c.recent.note(RecentLoss{Partition: p, Kind: consumer.Kind, Consumer: source.nameOf(consumer), At: c.cfg.Clock.Now()})
+	c.cfg.Warn("a consumer has lost messages, which were deleted before it read them; to keep them from retention, give the topic keep.unread=true",
+		append(audit.Offset(view, consumer, galgo.NumericID(p.Stream), galgo.NumericID(p.Topic), p.ID), slog.Uint64("first", polled.First), slog.Uint64("count", count))...)
 	return galgo.CodeInvalidOffset
 }
 
-// countLost returns how many offsets before the first one a consumer has not read.
+// countLost returns how many offsets before the first one a consumer has not read; see missedBefore.
 func (c *Consumer) countLost(ctx context.Context, view *metadata.View, kind galgo.ConsumerKind, source pollSource, first uint64) (uint64, galgo.Code) {
-	if first == 0 {
+	p := source.partition
+	if first == 0 && p.PurgeGeneration == 0 {
 		return 0, galgo.CodeOK
 	}
-	p := source.partition
-	stored := c.awaitOffset(ctx, func(done func(partition.OffsetReply)) { c.offsets.read(p.Group, kind, source.key, done) })
+	stored := c.readOffset(ctx, p, kind, source.key)
 	stats, _ := c.cfg.Backend.Stats(p.Group)
 	intact := stats.IntactFrom(first)
 	switch {
@@ -71,8 +78,8 @@ func (c *Consumer) countLost(ctx context.Context, view *metadata.View, kind galg
 		return 0, galgo.CodeTransientNotAccepted
 	case stored.Found && stored.Stored+1 < intact:
 		return first - (stored.Stored + 1), galgo.CodeOK
-	case !stored.Found && source.group != nil:
-		return c.missedBefore(view, source.group, p, first, intact), galgo.CodeOK
+	case !stored.Found:
+		return c.missedBefore(view, source.group, p, stored.Missed, first, intact), galgo.CodeOK
 	}
 	return 0, galgo.CodeOK
 }

@@ -39,6 +39,13 @@ type pollSource struct {
 	key       uint32                  // under which the offset is stored
 }
 
+func (s pollSource) nameOf(consumer galgo.Consumer) string {
+	if s.group != nil {
+		return s.group.Name
+	}
+	return consumer.ID.String()
+}
+
 // Poll reads messages. The caller must release the result unless it is nil, even if it holds no message.
 //
 // A member that does not own the partition gets CodeConsumerGroupPartitionNotOwned and must refresh its assignment.

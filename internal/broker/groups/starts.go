@@ -3,32 +3,75 @@ package groups
 import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
 )
 
-// missedBefore returns how many offsets before the first one a group has lost in a partition where it has no offset. intact is
-// as for partition.Snapshot.IntactFrom. A start that the creation of the group could not find out begins now.
-func (c *Consumer) missedBefore(view *metadata.View, g *metadata.ConsumerGroup, p *metadata.Partition, first, intact uint64) uint64 {
+// missedBefore returns how many offsets before the first one a consumer has lost in a partition where it has no offset. Those of
+// purged incarnations count as lying before offset 0, so the result may be above first. g is nil for a single consumer, and
+// intact is as for partition.Snapshot.IntactFrom.
+func (c *Consumer) missedBefore(view *metadata.View, g *metadata.ConsumerGroup, p *metadata.Partition, purged partition.Missed, first, intact uint64) uint64 {
+	start := uint64(0)
+	if g != nil && (g.KeepsOffsets() || !purged.Known) {
+		start, purged = c.startOf(view, g, p, first)
+	}
+	if !purged.Known || purged.Count == 0 && start >= intact {
+		return 0
+	}
+	return purged.Count + first - min(first, start)
+}
+
+// startOf returns the offset from which a group needs the messages of a partition, and what it has missed before that. A start
+// that the creation of the group could not find out begins now.
+func (c *Consumer) startOf(view *metadata.View, g *metadata.ConsumerGroup, p *metadata.Partition, first uint64) (uint64, partition.Missed) {
 	start, isKept := view.StartOf(g, p)
 	switch {
-	case !isKept || g.KeepsOffsets(): // The commits of Kafka's groups also expire, and are deleted in other ways.
-	case start == metadata.UnknownStart:
+	case !isKept:
+		return 0, partition.Missed{}
+	case start.Generation() < p.PurgeGeneration:
+		return 0, partition.Missed{Known: true, Count: c.purgedSince(p, start)}
+	case start.Offset == metadata.UnknownStart:
 		c.moveStart(g, p, first, func() {})
-	case start < intact:
-		return first - start
+		return 0, partition.Missed{}
 	}
-	return 0
+	return start.Offset, partition.Missed{Known: true}
+}
+
+// purgedSince counts the offsets from a start on that the last purge of any messages has deleted.
+func (c *Consumer) purgedSince(p *metadata.Partition, start metadata.Start) uint64 {
+	stats, _ := c.cfg.Backend.Stats(p.Group)
+	switch last := stats.Purged; {
+	case last == nil || last.Generation < start.Generation():
+		return 0
+	case last.Generation > start.Generation() || start.Offset == metadata.UnknownStart:
+		return last.End
+	default:
+		return last.End - min(last.End, start.Offset)
+	}
+}
+
+// PurgedOf returns what a group that commits in the metadata has lost to purges in a partition where its commit is 0.
+func (c *Consumer) PurgedOf(view *metadata.View, name string, p *metadata.Partition) uint64 {
+	g := groupNamed(view, p, name)
+	if g == nil || !g.KeepsOffsets() {
+		return 0
+	}
+	start, isKept := view.StartOf(g, p)
+	if !isKept {
+		return 0
+	}
+	return c.purgedSince(p, start)
 }
 
 // restart makes a group whose offset is deleted begin at the first message, and so keeps it from being told of those that it
 // has read. The op also renews its hold on them. done must not block.
-func (c *Consumer) restart(partition uint64, group uint32, done func()) {
+func (c *Consumer) restart(id uint64, group uint32, done func()) {
 	view := c.cfg.Backend.View()
-	g, p := groupAt(view, partition, group)
+	g, p := groupAt(view, id, group)
 	if g == nil || !view.Level().Has(schema.ReportedLosses) {
 		done()
 		return
 	}
-	stats, _ := c.cfg.Backend.Stats(partition)
+	stats, _ := c.cfg.Backend.Stats(id)
 	first := stats.AfterRemains()
 	if stats.Unknown || stats.Behind {
 		first = metadata.UnknownStart

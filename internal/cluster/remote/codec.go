@@ -131,7 +131,7 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //
 // Only a served read has a body. Its content depends on the kind:
 //
-//	kind 2  the offset u64, or nothing if none is stored
+//	kind 2  the offset u64. If none is stored: nothing, or from level 7 a byte 1 and what purges have taken from the consumer, u64
 //	kind 3  below u64, until u64
 //	kind 5  for each: kind u8, key u32, offset u64, held bytes u64, abandoned u8
 //	kind 6  code u32, messages u32, selected u32, first u64, last u64, earliest u64, then the batches;
@@ -177,6 +177,8 @@ func appendBody(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [
 	switch m := &r.Messages; {
 	case what == backend.ReadOffset && r.Found:
 		b = le.AppendUint64(b, r.Stored)
+	case what == backend.ReadOffset && r.Missed.Known:
+		b = le.AppendUint64(append(b, 1), r.Missed.Count)
 	case what == backend.ReadOldest:
 		b = le.AppendUint64(le.AppendUint64(b, r.Oldest.Below), r.Oldest.Until)
 	case what == backend.ReadConsumers:
@@ -247,6 +249,9 @@ func decodeBody(b []byte, what backend.ReadKind, r *backend.ReadResult) (ok bool
 	case what == backend.ReadOffset && len(b) == 8:
 		r.Stored, r.Found = le.Uint64(b), true
 		return true
+	case what == backend.ReadOffset && len(b) == 9:
+		r.Missed = partition.Missed{Known: true, Count: le.Uint64(b[1:])}
+		return b[0] == 1
 	case what == backend.ReadOldest:
 		if len(b) == 16 {
 			r.Oldest = partition.Bound{Below: le.Uint64(b), Until: le.Uint64(b[8:])}

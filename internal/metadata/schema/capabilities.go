@@ -59,7 +59,7 @@ var (
 	GroupCreators   = since(Level7, "the creator of a consumer group, who alone among its readers may delete it")
 	WholeChanges    = since(Level7, "a new name together with configs or partitions")
 	WholeProtection = since(Level7, "the protection of a topic's schemas and rules of compaction")
-	ReportedLosses  = since(Level7, "telling a group what it has lost in a partition where it has no offset")
+	ReportedLosses  = since(Level7, "telling a group what it has lost in a purge, or in a partition where it has no offset")
 	StreamsByACL    = since(Level7, "managing streams and the credentials of all users by ACLs")
 	SettledKeys     = since(Level7, "a key hash other than kafka and iggy")
 	WholeCopies     = since(Level7, "a mirror or a restore that carries the protection of topics, and a mirror of large queues")

@@ -16,7 +16,7 @@ var ownAlerts = map[string]string{
 	"queue_full": "GalgoQueueStopped", "queue_corrupt": "GalgoQueueStopped", "queue_messages_removed": "GalgoQueueMessagesRemoved",
 	"tier_backlog": "GalgoTierAtRisk", "tier_without_backups": "GalgoTierAtRisk", "token_expires": "GalgoTokenExpires",
 	"mirror_stopped": "GalgoMirrorStopped", "mirror_stray_writes": "GalgoMirrorStrayWrites", "mirror_waiting": "GalgoMirrorWaiting",
-	"mirror_behind": "GalgoMirrorBehind", "mirror_omits_topics": "GalgoMirrorOmitsTopics", "backup_overdue": "GalgoBackupTooOld",
+	"consumer_messages_lost": "GalgoConsumerMessagesLost", "mirror_behind": "GalgoMirrorBehind", "mirror_omits_topics": "GalgoMirrorOmitsTopics", "backup_overdue": "GalgoBackupTooOld",
 }
 
 // measuredProblems are unhealthy, and have an alert on another metric, which names the node or has a figure. alerts_test.yaml has

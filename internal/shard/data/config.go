@@ -2,6 +2,7 @@ package data
 
 import (
 	"galgo"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
@@ -60,8 +61,8 @@ type Config struct {
 	// AwaitsRaise reports whether the cluster is below the feature level that this release serves. The shard then proposes
 	// nothing, and leaves no file that an earlier release could not handle. It runs on any goroutine, and may be nil.
 	AwaitsRaise func() bool
-	// KnowsFloors reports whether all nodes can apply queue.Op.Floor. One of 0.5.0 would take such an op as not crowded. It may be nil.
-	KnowsFloors func() bool
+	// Level returns the feature level of the cluster, above which no op may be proposed. It may be nil.
+	Level func() schema.Level
 
 	// ResumedMax, unless 0, overrides the number of groups that wake together, so that a simulation
 	// reaches it.
@@ -115,6 +116,8 @@ type Config struct {
 
 	offline bool // set by Offline
 }
+
+func (c *Config) levelHas(what schema.Capability) bool { return c.Level != nil && c.Level().Has(what) }
 
 func (c *Config) awaitsRaise() bool { return c.AwaitsRaise != nil && c.AwaitsRaise() }
 

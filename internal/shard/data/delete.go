@@ -2,6 +2,7 @@ package data
 
 import (
 	"galgo"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/partition/queue"
 	"galgo/internal/vsr"
@@ -12,6 +13,7 @@ import (
 type deleter struct {
 	groupDeleted  func(partition vsr.GroupID, group uint32) bool // see Config
 	metadataSound func() bool
+	levelHas      func(schema.Capability) bool
 }
 
 // deletions is the deleter's state for one group.
@@ -221,7 +223,8 @@ func (dl *deleter) purge(g *dataGroup) {
 	g.queue = append(g.queue, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			g.machine.Frontier().NotePurge(generation)
-			return vsr.Request{Operation: partition.OpPurgeMessages, Timestamp: ts, Body: partition.AppendPurge(nil, generation)}, true
+			purge := partition.Purge{Generation: generation, Recorded: dl.levelHas(schema.ReportedLosses)}
+			return vsr.Request{Operation: partition.OpPurgeMessages, Timestamp: ts, Body: purge.Append(nil)}, true
 		},
 		refuse: undone, kind: barrierRequest,
 	})

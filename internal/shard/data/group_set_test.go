@@ -171,7 +171,7 @@ func sleeping(t *testing.T, groups vsr.GroupID) (*Shard, *manual) {
 // wake the group.
 func TestRemovedGroupIsNotWoken(t *testing.T) {
 	d, exec := sleeping(t, 2)
-	p := &vsr.Prepare{Header: vsr.Header{Group: 6, Op: 1, Timestamp: 1, Operation: partition.OpPurge}, Body: partition.AppendPurge(nil, 1)}
+	p := &vsr.Prepare{Header: vsr.Header{Group: 6, Op: 1, Timestamp: 1, Operation: partition.OpPurge}, Body: partition.Purge{Generation: 1}.Append(nil)}
 	p.Finalize()
 	d.Deliver(membership.Frame{Message: vsr.Message{Kind: vsr.MessagePrepare, To: 2, Group: 6, Boot: 1, Op: 1, Identity: p.Identity, Prepare: p}})
 	d.Turn()

@@ -3,6 +3,7 @@ package data
 import (
 	"sync/atomic"
 
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition/queue"
 )
 
@@ -100,7 +101,7 @@ func (m *queueMemory) isCrowded(g *dataGroup, id uint32, now int64) bool {
 // floor returns the size that a crowded queue may have all the same. The users divide what is left of twice the limit, and each
 // divides its part among its queues. Only queue.FloorMin has no such total, so the limit on the number of queues allows for it.
 func (m *queueMemory) floor(g *dataGroup, id uint32) uint64 {
-	if m.cfg.KnowsFloors == nil || !m.cfg.KnowsFloors() {
+	if !m.cfg.levelHas(schema.QueueFloors) { // A node of 0.5.0 would take an op with a floor as not crowded.
 		return queue.FloorMax
 	}
 	most := 2 * m.cfg.QueueBytes

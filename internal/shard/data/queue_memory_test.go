@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"testing"
 
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/partition/queue"
 )
@@ -64,7 +65,7 @@ func TestManyQueuesStayWithinTheLimit(t *testing.T) {
 			s := newQueuedShard(t, "")
 			s.cfg.QueueBytes, s.rule.Queues, s.revision = limit, queuesOfUsers{}, 1
 			g, log, now := s.groups.byID[1], &queue.Log{End: 1 << 40}, int64(0)
-			s.cfg.Clocks, s.cfg.KnowsFloors = func() (int64, int64) { return 1e6, now }, func() bool { return true }
+			s.cfg.Clocks, s.cfg.Level = func() (int64, int64) { return 1e6, now }, func() schema.Level { return schema.Level7 }
 			run := func(id uint32, step queue.Step, scans bool) queue.Result {
 				op := &queue.Op{Queue: id, Rules: queue.Rules{LeasedMax: queue.LeasedMax, Order: c.order}, Steps: []queue.Step{step}}
 				op.Scan.From = s.m.Queues.Status(id).Next
@@ -120,10 +121,10 @@ func TestManyQueuesStayWithinTheLimit(t *testing.T) {
 }
 
 func TestNoOpHasAFloorUntilAllNodesKnowIt(t *testing.T) {
-	for _, known := range []bool{false, true} {
+	for level, known := range map[schema.Level]bool{schema.Level6: false, schema.Level7: true} {
 		s := newQueuedShard(t, "")
 		s.cfg.QueueBytes, s.rule.Queues, s.revision = 1, queuesOfUsers{}, 1
-		s.cfg.Clocks, s.cfg.KnowsFloors = func() (int64, int64) { return 1e6, 0 }, func() bool { return known }
+		s.cfg.Clocks, s.cfg.Level = func() (int64, int64) { return 1e6, 0 }, func() schema.Level { return level }
 		g, log := s.groups.byID[1], &queue.Log{End: 1}
 		for id := range uint32(100) {
 			s.m.Queues.Apply(&queue.Op{Queue: id, Steps: []queue.Step{{Action: queue.Start}}}, log)

@@ -139,14 +139,12 @@ func (d *Shard) Poll(id vsr.GroupID, req partition.PollRequest, plan *partition.
 }
 
 // Offset returns a consumer's committed offset and the partition's current offset.
-func (d *Shard) Offset(id vsr.GroupID, kind galgo.ConsumerKind, key uint32) (stored, current uint64, found bool, code galgo.Code) {
+func (d *Shard) Offset(id vsr.GroupID, kind galgo.ConsumerKind, key uint32) partition.OffsetReply {
 	g := d.groups.byID[id]
 	if g == nil || !g.readable() {
-		return 0, 0, false, galgo.CodeTransientNotAccepted
+		return partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}
 	}
-	stored, found = g.machine.StoredOffset(kind, key)
-	current, _ = g.machine.CurrentOffset()
-	return stored, current, found, galgo.CodeOK
+	return g.machine.ReadOffset(kind, key)
 }
 
 // readable reports whether the group's state is recent enough to serve reads.

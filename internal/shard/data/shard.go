@@ -99,7 +99,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 
 	d.throttle = &throttle{env: e, segments: d.segments, memory: d.memory, ckpt: d.ckpt, window: &d.direct.window}
 	d.surplus = &surplusProducers{env: e, ended: endedSessions{now: cfg.EndedSessions}}
-	d.deleter = &deleter{groupDeleted: cfg.GroupDeleted, metadataSound: cfg.MetadataSound}
+	d.deleter = &deleter{levelHas: cfg.levelHas, groupDeleted: cfg.GroupDeleted, metadataSound: cfg.MetadataSound}
 	d.transactions = newTransactions(e, cfg)
 	d.retention = &retention{env: e, ckpt: d.ckpt, awaitsRaise: d.cfg.awaitsRaise, limits: cfg.Limits, transactions: d.transactions}
 	d.sharing = &opSharing{env: e, cfg: cfg, retention: d.retention}

@@ -67,11 +67,15 @@ type Location struct {
 	Offset      uint64 // of the message at which the poll would begin; End if there is none
 	Commit      uint64 // the offset after the one that the group has stored
 	// Lost is how many messages the target's incarnation had from the target's offset on, if it has ended. Otherwise, for a
-	// member of a group with NoCommit, it is how many offsets before First were deleted since the group began.
+	// consumer or member without an offset, it is how many offsets before First were deleted since it began. Those
+	// of purged incarnations count as lying before offset 0, so it may be above First.
 	Lost       uint64
 	Generation uint64 // of the group; 0 if it has never had an assignment
 	Aborted    uint64 // how many offsets directly before First are of aborted transactions
 }
+
+// Purged returns how many messages a consumer without an offset had not read when the partition was purged.
+func (l *Location) Purged() uint64 { return l.Lost - min(l.Lost, l.First) }
 
 // AppendLocations appends [u32 count] and the locations.
 func AppendLocations(b []byte, all []Location) []byte {

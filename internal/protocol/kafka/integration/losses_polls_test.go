@@ -229,6 +229,7 @@ func TestAMemberWhoOnlySharesItsGroupSkipsNothingAfterAPurge(t *testing.T) {
 		l.want("the report", err, "partition 0 of t: 5 records from offset 10 on were purged before they were read")
 		l.must(nil, k.Close(ctx))
 
+		spec.OnLost = func(*client.LostError) {} // The group is told until it has committed again.
 		b, err := reader.NewGroupConsumer(spec).Next(ctx)
 		l.must(b, err)
 		l.want("the end of the next process's first batch", b.LastOffset(), "9")

@@ -1,0 +1,43 @@
+package groups
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"galgo"
+	"galgo/internal/metadata"
+)
+
+// recentLossesMax limits the consumers that a node names to its operator.
+const recentLossesMax = 10
+
+// RecentLoss is the last report of a loss to a consumer of a topic.
+type RecentLoss struct {
+	Partition *metadata.Partition // as it was then
+	Kind      galgo.ConsumerKind
+	Consumer  string
+	At        time.Time
+}
+
+// recentLosses is for the operator, because the loops of Iggy's SDKs log the error of a poll at most, and go on.
+type recentLosses struct {
+	mu   sync.Mutex
+	list []RecentLoss // oldest first
+}
+
+func (r *recentLosses) note(l RecentLoss) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.list = slices.DeleteFunc(r.list, func(old RecentLoss) bool {
+		return old.Partition.Stream == l.Partition.Stream && old.Partition.Topic == l.Partition.Topic && old.Kind == l.Kind && old.Consumer == l.Consumer
+	})
+	r.list = append(r.list[max(len(r.list)+1-recentLossesMax, 0):], l)
+}
+
+// RecentLosses returns the last losses that this node has reported to polls from a stored offset, oldest first.
+func (s *Service) RecentLosses() []RecentLoss {
+	s.recent.mu.Lock()
+	defer s.recent.mu.Unlock()
+	return slices.Clone(s.recent.list)
+}
