@@ -195,11 +195,10 @@ func TestMirrorsOfALargerNode(t *testing.T) {
 	to.mustAllHaveSurvived()
 }
 
-// A node compacts the largest batch that it takes, and keeps a larger one until it has the memory.
+// A node compacts the largest batch that it takes, and a larger one.
 func TestCompactionOfALargerNode(t *testing.T) {
 	testenv.Long(t)
 	r := newNodeWithStore(t)
-	s := r.fleet[0]
 	k, err := kgo.NewClient(kgo.SeedBrokers(r.kafka...), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(64<<20), kgo.ManualFlushing())
 	r.check(err)
 	defer k.Close()
@@ -212,8 +211,6 @@ func TestCompactionOfALargerNode(t *testing.T) {
 			r.check(k.Flush(t.Context()))
 		}
 	}
-	var log processOutput
-	s.tee = &log
 	r.shrink()
 	awaitMessages := func(topic string, want int) {
 		c := r.dial(0)
@@ -226,13 +223,6 @@ func TestCompactionOfALargerNode(t *testing.T) {
 	r.runOnce("topic update s.own --set cleanup.policy=compact")
 	awaitMessages("own", 16)
 	r.runOnce("topic update s.large --set cleanup.policy=compact")
-	until(t, "the node refuses the large batch", func() bool {
-		r.mustAllRun()
-		return log.says("has 6000") && log.says("916 MiB of memory")
-	})
-	r.mustAllHaveSurvived()
-	s.limitMemory(t, shippedBinary(t), 916<<20)
-	r.start()
 	awaitMessages("large", 60)
 	r.mustAllHaveSurvived()
 }

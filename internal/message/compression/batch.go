@@ -50,8 +50,9 @@ var spareBuffers = sync.Pool{New: func() any { return new([]byte) }}
 // cut, read must fail and leave no result unless it has found all that it wants; it is then called again with the whole
 // body. That is cached if read has used it only in part.
 func (p *Pool) withBody(b batch.Batch, group, offset uint64, read func(body) (inPart bool, err error)) (err error) {
-	if c, records := b.Compressed(); c.Encoding == batch.EncodingRecords && Codec(c.Codec) == None {
-		_, err = read(bodyOf(b, records))
+	if isPlain(b) {
+		_, plain := b.Compressed()
+		_, err = read(bodyOf(b, plain))
 		return err
 	}
 	if p == nil {

@@ -53,10 +53,7 @@ func (k *BlockBuilder) Add(b batch.Batch, keep func(index uint32) bool) {
 		return
 	}
 	fields := fieldsOf(b)
-	k.plain = binary.AppendVarint(k.plain, int64(fields.base-k.previous.base))
-	k.plain = binary.AppendVarint(k.plain, int64(fields.time-k.previous.time))
-	k.plain = binary.AppendVarint(k.plain, int64(fields.origin-k.previous.origin))
-	k.plain = binary.AppendUvarint(k.plain, uint64(n))
+	k.plain = fields.appendAfter(k.plain, k.previous, n)
 	k.previous, k.messages, k.polled = fields, k.messages+n, k.polled+batch.HeaderSize
 	delta := uint32(0)
 	for it := b.Frames(); it.Next(); {
@@ -64,20 +61,36 @@ func (k *BlockBuilder) Add(b batch.Batch, keep func(index uint32) bool) {
 		if !keep(uint32(it.Index())) {
 			continue
 		}
-		id := f.ID()
-		k.plain = append(k.plain, id[:]...)
-		for _, n := range [...]uint32{f.OffsetDelta() - delta, f.TimestampDelta(), uint32(len(f.UserHeaders())), uint32(len(f.Payload()))} {
-			k.plain = binary.AppendUvarint(k.plain, uint64(n))
-		}
-		k.plain = append(k.plain, f[batch.FrameHeaderSize:]...)
+		var m Message
+		m.read(f)
+		k.plain = append(m.appendHead(k.plain, delta), f[batch.FrameHeaderSize:]...)
 		delta, k.polled, k.sum = f.OffsetDelta(), k.polled+len(f), addToSum(k.sum, fields, f)
 	}
 }
 
+// appendAfter appends the start of a batch in a block.
+func (f batchFields) appendAfter(b []byte, previous batchFields, messages uint32) []byte {
+	b = binary.AppendVarint(b, int64(f.base-previous.base))
+	b = binary.AppendVarint(b, int64(f.time-previous.time))
+	b = binary.AppendVarint(b, int64(f.origin-previous.origin))
+	return binary.AppendUvarint(b, uint64(messages))
+}
+
+// appendHead appends what precedes the payload in a block.
+func (m *Message) appendHead(b []byte, previousDelta uint32) []byte {
+	b = append(b, m.id[:]...)
+	for _, n := range [...]uint32{m.offsetDelta - previousDelta, m.timestampDelta, uint32(len(m.UserHeaders)), uint32(len(m.Payload))} {
+		b = binary.AppendUvarint(b, uint64(n))
+	}
+	return b
+}
+
+func mix(sum, n uint64) uint64 { return (sum ^ n) * 0x9e3779b97f4a7c15 }
+
 // addToSum adds all that a consumer sees of a message to a checksum.
 func addToSum(sum uint64, b batchFields, f batch.Frame) uint64 {
 	for _, n := range [...]uint64{b.base, b.time, b.origin, f.Checksum()} {
-		sum = (sum ^ n) * 0x9e3779b97f4a7c15
+		sum = mix(sum, n)
 	}
 	return sum
 }

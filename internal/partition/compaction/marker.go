@@ -104,12 +104,11 @@ func (m *Marker) Read(from Source) error {
 		if aborted || m.work.Kind == partition.RemovesAborted { // An aborted message must not replace the committed one of its key.
 			return nil
 		}
-		return m.reader.eachBatch(stored, number, func(b batch.Batch, number uint32) (err error) {
-			for it := b.Frames(); it.Next() && err == nil; number++ {
-				err = m.add(it.Frame(), b.BaseOffset()+uint64(it.Frame().OffsetDelta()), number, dirty)
-			}
+		messages, err := m.reader.unpack(stored)
+		if err != nil {
 			return err
-		})
+		}
+		return messages.Each(func(f *compression.Message, i uint32) error { return m.add(f, f.Offset(), number+i, dirty) })
 	})
 }
 
@@ -120,7 +119,7 @@ func (m *Marker) isAborted(stored batch.Batch) bool {
 	return m.work.Aborted.Has(stored.BaseOffset())
 }
 
-func (m *Marker) add(f batch.Frame, offset uint64, number uint32, dirty bool) error {
+func (m *Marker) add(f *compression.Message, offset uint64, number uint32, dirty bool) error {
 	if m.work.Kind == partition.Thins {
 		m.thin(f, offset, number, dirty)
 		return nil
@@ -132,13 +131,13 @@ func (m *Marker) add(f batch.Frame, offset uint64, number uint32, dirty bool) er
 		m.obsolete.add(number)
 		return nil
 	}
-	if m.record.Read(f.UserHeaders()); m.record.Key == nil {
+	if m.record.Read(f.UserHeaders); m.record.Key == nil {
 		if dirty && m.work.Kind != partition.Reviews {
 			m.Keyless++
 		}
 		return nil
 	}
-	if m.record.Null && len(f.Payload()) == 0 {
+	if m.record.Null && len(f.Payload) == 0 {
 		if offset < m.work.TombstonesBelow && offset != m.work.Newest {
 			m.obsolete.add(number)
 		}
@@ -192,7 +191,7 @@ func (m *Marker) Merge() (complete bool, err error) {
 // Close frees the table and the buffers, and removes the spill. The marks stay.
 func (m *Marker) Close() error {
 	s := m.spill
-	m.reader.expander = compression.Expander{}
+	m.reader.space = nil
 	if m.table, m.spill = (keyTable{}), nil; s == nil {
 		return nil
 	}

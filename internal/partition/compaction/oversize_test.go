@@ -3,30 +3,36 @@ package compaction
 import (
 	"math/rand/v2"
 	"runtime"
-	"strings"
+	"slices"
 	"testing"
 	"time"
 
+	"galgo"
 	"galgo/internal/sys/buffer"
 )
 
-func TestPassRefusesToDivideAnOversizeBatch(t *testing.T) {
-	r := newRig(t, 1, 64<<20, 1<<20)
-	value := make([]byte, 1<<20)
-	r.send(keyed("a", value), keyed("b", value))
-	r.send(keyed("a", []byte("new")))
-	r.seal()
-	r.save()
-	buffer.SetOversize(buffer.LargeSize)
+// Each pass divides what the one before has left: first a batch, and then blocks.
+func TestPassDividesOversizeBatches(t *testing.T) {
 	defer buffer.SetOversize(0)
-	work, _ := r.m.DueCleaning(r.rule)
-	m, err := r.mark(work, proceed)
-	r.must(err)
-	run := m.NextRun(0)
-	at, _ := run.Next()
-	records, err := run.Read(r.m.Store().Scan(at))
-	if len(records) > 0 || err == nil || !strings.Contains(err.Error(), "33 MiB of memory") {
-		t.Errorf("got %d records and %v, want a refusal", len(records), err)
+	for seed := range uint64(4) {
+		r, value := newRig(t, seed, 64<<20, 1<<20), make([]byte, 5<<20)
+		rand.NewChaCha8([32]byte{}).Read(value[:len(value)/4*(1+2*int(seed%2))])
+		r.send(keyed("before", value[:100<<10]))
+		r.send(keyed("a", value), keyed("b", value), keyed("", []byte("keyless")), keyed("c", value), keyed("d", value), keyed("e", nil))
+		for _, deleted := range []string{"a", "c", "b"} {
+			r.send(keyed(deleted, nil))
+			r.send(keyed("newest", []byte(deleted)))
+			r.seal()
+			r.save()
+			buffer.SetOversize(6 << 20)
+			r.wait(100)
+			r.must(r.pass(func() error { r.save(); return nil }))
+			buffer.SetOversize(0)
+			r.check()
+			if slices.ContainsFunc(r.want, func(m galgo.Message) bool { return keyOf(m) == deleted && !isTombstone(m) }) {
+				t.Fatalf("seed %d: the value of %s has stayed", seed, deleted)
+			}
+		}
 	}
 }
 

@@ -2,6 +2,8 @@ package compaction
 
 import (
 	"fmt"
+	"slices"
+	"time"
 
 	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
@@ -21,13 +23,6 @@ func (e *CorruptError) Error() string {
 	return fmt.Sprintf("the batch at offset %d is corrupt, and must be repaired first", e.At.Offset)
 }
 
-// tooLarge refuses an oversize batch that would be in memory several times. To leave it as it is would bring back the values whose
-// tombstones the pass removes.
-func tooLarge(b batch.Batch) error {
-	return fmt.Errorf("the batch at offset %d has %d bytes without compression, which this node cannot compact; give the node %d MiB of memory",
-		b.BaseOffset(), b.PolledSize(), buffer.MebibytesFor(b.PolledSize()))
-}
-
 // input is a segment of a pass. The pass numbers its messages from 0, in the order of their offsets.
 type input struct {
 	segment.Info
@@ -43,8 +38,9 @@ type reader struct {
 	left       []input          // the first is being read
 	at         segment.Position // in that segment
 	number     uint32           // of the first message there
-	expander   compression.Expander
-	bytes      uint64 // read so far
+	space      []byte           // for unpack
+	hasTurn    bool             // the records of this step have the turn of an oversize batch
+	bytes      uint64           // read so far
 }
 
 // start makes the reader continue with the given segments.
@@ -66,6 +62,7 @@ func (r *reader) step(from Source, visit func(b batch.Batch, number uint32) erro
 		return fmt.Errorf("the batch at offset %d is corrupt in memory", r.at.Offset)
 	}
 	s, plain := &r.left[0], 0
+	r.hasTurn = buffer.IsOversize(len(c.Batches))
 	for b := range batch.All(c.Batches) {
 		if !s.Sealed && r.at.Pos >= s.Size { // A forecast reads the active segment too, which may have grown.
 			break
@@ -88,27 +85,31 @@ func (r *reader) step(from Source, visit func(b batch.Batch, number uint32) erro
 	return nil
 }
 
-// eachBatch calls visit with the uncompressed batches of a record, and the number of the first message of each.
-func (r *reader) eachBatch(stored batch.Batch, number uint32, visit func(b batch.Batch, number uint32) error) error {
-	if stored.IsCompressed() && buffer.IsOversize(stored.PolledSize()) {
-		return tooLarge(stored)
-	}
-	batches, err := r.expander.Expand(stored)
-	messages := uint64(0)
-	for b := range batch.All(batches) {
-		messages += uint64(b.MessageCount())
-	}
-	if err == nil && messages != uint64(stored.Messages()) {
-		err = fmt.Errorf("it has %d messages, want %d", messages, stored.Messages())
-	}
-	if err != nil {
-		return fmt.Errorf("cannot decompress the batch at offset %d: %w", stored.BaseOffset(), err)
-	}
-	for b := range batch.All(batches) {
-		if err := visit(b, number); err != nil {
-			return err
+// turnWait is how long a step waits for the memory of a large batch. The pass is then repeated later.
+const turnWait = 5 * time.Second
+
+// unpack decompresses a record of the current step. The result is valid until the next call.
+func (r *reader) unpack(stored batch.Batch) (compression.Unpacked, error) {
+	var space []byte
+	switch size := compression.UnpackedSize(stored); {
+	case size < stepBytes:
+		r.space = slices.Grow(r.space[:0], size)
+		space = r.space
+	case r.hasTurn: // A second turn would wait for the first.
+		space = buffer.GrowFor(buffer.Lead, nil, size)
+	default:
+		space = buffer.Admit(buffer.Lead, size, turnWait).Make()
+		if space == nil {
+			return compression.Unpacked{}, buffer.NoMemory(size)
 		}
-		number += b.MessageCount()
 	}
-	return nil
+	u, err := compression.Unpack(stored, space)
+	if err != nil {
+		err = undecompressed(stored, err)
+	}
+	return u, err
+}
+
+func undecompressed(stored batch.Batch, err error) error {
+	return fmt.Errorf("cannot decompress the batch at offset %d: %w", stored.BaseOffset(), err)
 }

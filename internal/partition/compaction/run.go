@@ -1,6 +1,7 @@
 package compaction
 
 import (
+	"fmt"
 	"math"
 	"slices"
 
@@ -8,14 +9,14 @@ import (
 	"galgo/internal/message/compression"
 	"galgo/internal/partition"
 	"galgo/internal/storage/segment"
-	"galgo/internal/sys/buffer"
 )
 
 const (
 	// blockSizeMax is the uncompressed size at which a block ends. A poll decompresses a whole block.
 	blockSizeMax = 256 << 10
-	// A batch of at least aloneBytes starts a new block, whatever it keeps, so that no block exceeds segment.RecordMax.
-	aloneBytes = 8 << 20
+	// A batch of at least aloneBytes becomes a block of its own, so that no block exceeds segment.RecordMax, and in a way that takes
+	// little memory. It is the last of its step.
+	aloneBytes = stepBytes
 )
 
 // Run rewrites some consecutive segments as one.
@@ -24,6 +25,7 @@ type Run struct {
 	inputs []input
 	reader reader
 
+	expander  compression.Expander
 	block     compression.BlockBuilder
 	blockSize int
 	// The block covers the offsets from..end-1, and time is the timestamp of their last batch.
@@ -31,7 +33,14 @@ type Run struct {
 	partition       uint64
 
 	records []batch.Batch // of the current step
+	large   *largeBatch   // that follows them
 	left    uint64        // estimate of the bytes that are still to be written
+}
+
+// largeBatch is a batch of at least aloneBytes that loses some of its messages.
+type largeBatch struct {
+	compression.Unpacked
+	number uint32 // of its first message
 }
 
 // NextRun returns the first run at or after an offset, or nil if there is none. The marks must be complete.
@@ -108,10 +117,13 @@ func (r *Run) Next() (segment.Position, bool) { return r.reader.at, len(r.reader
 // Read reads some messages from the segment that Next has returned. It returns the records of the new segment that
 // they complete, which may be none.
 func (r *Run) Read(from Source) ([]batch.Batch, error) {
-	defer func() { r.records = nil }() // The next oversize batch would wait for their turn.
+	defer func() { r.records, r.large = nil, nil }() // The next oversize batch would wait for their turn.
 	err := r.marker.cfg.CheckSpace(r.left)
 	if err == nil {
 		err = r.reader.step(from, r.add)
+	}
+	if err == nil && r.large != nil {
+		err = r.emitLarge()
 	}
 	if err == nil && len(r.reader.left) == 0 {
 		err = r.endBlock()
@@ -131,8 +143,8 @@ func (r *Run) add(b batch.Batch, number uint32) error {
 	copies, end := kept == b.Messages() && size >= r.blockSize/4, b.BaseOffset()+uint64(b.MessageCount())
 	copies = copies || kept > 0 && r.marker.isAborted(b) // Reads and passes hide only whole records.
 	added := size * int(kept) / int(max(b.Messages(), 1))
-	full := r.block.Size() > 0 && kept > 0 && (r.block.Size()+added > r.blockSize || b.PolledSize() >= aloneBytes)
-	if copies || full || end-r.from > math.MaxUint32 {
+	full, alone := r.block.Size() > 0 && kept > 0 && r.block.Size()+added > r.blockSize, kept > 0 && b.PolledSize() >= aloneBytes
+	if copies || full || alone || end-r.from > math.MaxUint32 {
 		if err := r.endBlock(); err != nil {
 			return err
 		}
@@ -141,15 +153,45 @@ func (r *Run) add(b batch.Batch, number uint32) error {
 	switch {
 	case copies:
 		r.emit(b)
-	case kept > 0 && buffer.IsOversize(b.PolledSize()):
-		return tooLarge(b)
+	case alone:
+		messages, err := r.reader.unpack(b)
+		r.large = &largeBatch{messages, number}
+		return err
 	case kept > 0:
-		return r.reader.eachBatch(b, number, func(b batch.Batch, number uint32) error {
-			r.block.Add(b, func(i uint32) bool { return !obsolete.has(number + i) })
-			return nil
-		})
+		return r.addToBlock(b, number)
 	}
 	return nil
+}
+
+func (r *Run) addToBlock(stored batch.Batch, number uint32) error {
+	batches, err := r.expander.Expand(stored)
+	messages := uint64(0)
+	for b := range batch.All(batches) {
+		messages += uint64(b.MessageCount())
+	}
+	if err == nil && messages != uint64(stored.Messages()) {
+		err = fmt.Errorf("it has %d messages, want %d", messages, stored.Messages())
+	}
+	if err != nil {
+		return undecompressed(stored, err)
+	}
+	for b := range batch.All(batches) {
+		r.block.Add(b, func(i uint32) bool { return !r.marker.obsolete.has(number + i) })
+		number += b.MessageCount()
+	}
+	return nil
+}
+
+// emitLarge runs after the step, when the compressed form of the batch is no longer in use, and so makes room for the block.
+func (r *Run) emitLarge() error {
+	for i, b := range r.records { // A copied record shares its memory with that form.
+		r.records[i] = slices.Clone(b)
+	}
+	b, err := r.large.IntoBlock(func(i uint32) bool { return !r.marker.obsolete.has(r.large.number + i) })
+	if err == nil {
+		r.emit(b)
+	}
+	return err
 }
 
 // endBlock emits the block, unless it covers no offset.
