@@ -37,10 +37,10 @@ func (c *Conn) CheckNewQueue(ctx context.Context, who schema.Actor, t *metadata.
 		return none, nil
 	}
 	e, _ := entryOf(view, t.Stream, t.ID)
-	if !view.Queues().HasOrdered(t.Stream, t.ID) && !view.Allows(who, metadata.RuleConfigureTopic, t.Stream, t.ID) {
+	if !view.Allows(who, metadata.RuleConfigureTopic, t.Stream, t.ID) {
 		action, about := audit.DescribeQueueChange(view, change)
 		c.Audit(who, action, galgo.CodeUnauthorized, about...)
-		return none, galgo.Errorf(galgo.CodeUnauthorized, "the first ordered queue of topic %q restricts its producers and its partitions, so it needs the role admin on the topic, or manage_topic", e.FullName())
+		return none, galgo.Errorf(galgo.CodeUnauthorized, "an ordered queue of topic %q restricts its producers and its partitions, so it needs the role admin on the topic, or manage_topic", e.FullName())
 	}
 	if d.Start.Latest || !hasHashedKeys(e.Topic) {
 		return none, nil

@@ -27,7 +27,7 @@ func (b *Broker) CheckKeyPlaces(ctx context.Context, l *problem.List) {
 	}
 }
 
-// checkKeysOfJobs finds the jobs that no check of keys has seen, such as dead letters and those from before an upgrade.
+// checkKeysOfJobs finds the jobs that no check of keys has seen, such as those from before an upgrade.
 func (b *Broker) checkKeysOfJobs(ctx context.Context, f *fetch.Fetcher, l *problem.List) {
 	var reported *queues.Queue
 	view, left := b.backend.View(), queueProblemsMax

@@ -28,7 +28,7 @@ const (
 	KeysOfPartitioner
 	// KeysMayBeHidden come from an SDK of Iggy that hashes a key itself, and sends only the partition.
 	KeysMayBeHidden
-	// KeysUnchecked are placed by a rule of the server, as dead letters are by their own partition. Nobody could act on a refusal.
+	// KeysUnchecked are those of the simulator, whose producers have one partition each, whatever their keys are.
 	KeysUnchecked
 )
 

@@ -17,40 +17,71 @@ import (
 	"galgo/internal/sys/clock"
 )
 
-// sendCopies implements dispatch.Config.SendCopies. The copies pass the quotas, the schema validation and the compression of any send.
-func (b *Broker) sendCopies(ctx context.Context, who schema.Actor, p *metadata.Partition, copies []dispatch.Copy) {
-	c, to, view := b.NewRequestConn(TransportTCP, ""), RefOf(p), b.backend.View()
-	if t, ok := view.TopicOf(p); ok {
-		to.codec = StoredCodec(t, compression.None)
-	}
+// sendCopies implements dispatch.Config.SendCopies. The copies pass the quotas, the checks and the compression of any send.
+func (b *Broker) sendCopies(ctx context.Context, who schema.Actor, t *metadata.Topic, copies []dispatch.Copy) {
+	c := b.NewRequestConn(TransportTCP, "")
 	var throttled error
 	if c.AwaitSendQuota(ctx, &Session{Actor: who}, "") != nil {
 		throttled = galgo.Errorf(galgo.CodeTransientNotAccepted, "the user who has set the dead-letter topic is over its produce quota")
 	}
-	codes, replied := make([]galgo.Code, len(copies)), make([]clock.Signal, len(copies))
-	for i := range copies {
-		copied := &copies[i]
-		s, batch := &Session{Client: copied.Producer, Actor: who}, Batch{To: to, Records: copied.Records, Number: copied.Number, Idempotent: true, Keys: KeysUnchecked}
-		if copied.Err = cmp.Or(copied.Err, throttled); copied.Err == nil {
-			copied.Err = checkCopy(ctx, c, s, &batch)
-		}
-		if copied.Err == nil {
-			replied[i] = clock.NewSignal()
-			c.Send(s, batch, func(reply partition.SendReply) {
-				codes[i] = reply.Code
-				replied[i].Notify()
-			})
+	inFlight := map[*dispatch.Copy]func() error{}
+	finish := func(copied *dispatch.Copy) {
+		await := inFlight[copied]
+		if await != nil {
+			copied.Err = await()
+			delete(inFlight, copied)
 		}
 	}
-	deadline := b.clock.Now().Add(b.options.ReplyTimeout)
 	for i := range copies {
-		switch {
-		case copies[i].Err != nil:
-		case !b.clock.Wait(ctx, replied[i], deadline):
-			copies[i].Err = galgo.Errorf(galgo.CodeTransientNotCommitted, "partition %d of the dead-letter topic does not respond", p.ID)
-		case codes[i] != galgo.CodeOK:
-			copies[i].Err = galgo.Errorf(codes[i], "partition %d of the dead-letter topic refuses it, perhaps for lack of a majority or of space", p.ID)
+		copied := &copies[i]
+		finish(copied.Follows)
+		copied.Err = cmp.Or(copied.Err, throttled, retriableOf(copied.Follows))
+		if copied.Err == nil {
+			inFlight[copied] = c.sendCopy(ctx, who, t, copied)
 		}
+	}
+	for i := range copies {
+		finish(&copies[i])
+	}
+}
+
+// retriableOf returns the error of a copy, or of an earlier one of its key, that is about to be sent again. One that the topic will
+// never take holds up no other.
+func retriableOf(copied *dispatch.Copy) error {
+	for ; copied != nil && copied.Err != nil; copied = copied.Follows {
+		code, _ := galgo.CodeOf(copied.Err)
+		if code.Retriable() {
+			return copied.Err
+		}
+	}
+	return nil
+}
+
+// sendCopy returns a function that waits for the outcome.
+func (c *Conn) sendCopy(ctx context.Context, who schema.Actor, t *metadata.Topic, copied *dispatch.Copy) (await func() error) {
+	s := &Session{Client: copied.Producer, Actor: who}
+	b := Batch{To: RefOf(copied.To), Records: copied.Records, Number: copied.Number, Idempotent: true}
+	b.To.codec = StoredCodec(t, compression.None)
+	err := checkCopy(ctx, c, s, &b)
+	if err != nil {
+		return func() error { return err }
+	}
+	var code galgo.Code
+	replied, deadline := clock.NewSignal(), c.broker.clock.Now().Add(c.broker.options.ReplyTimeout)
+	c.Send(s, b, func(reply partition.SendReply) {
+		code = reply.Code
+		replied.Notify()
+	})
+	return func() error {
+		switch {
+		case !c.broker.clock.Wait(ctx, replied, deadline):
+			return galgo.Errorf(galgo.CodeTransientNotCommitted, "partition %d of the dead-letter topic does not respond", copied.To.ID)
+		case code == galgo.CodeKeyMisplaced: // The next attempt places it anew.
+			return galgo.Errorf(galgo.CodeTransientNotAccepted, "the partitions or the hash of the dead-letter topic have just changed")
+		case code != galgo.CodeOK:
+			return galgo.Errorf(code, "partition %d of the dead-letter topic refuses it, perhaps for lack of a majority or of space", copied.To.ID)
+		}
+		return nil
 	}
 }
 
@@ -58,7 +89,8 @@ func checkCopy(ctx context.Context, c *Conn, s *Session, b *Batch) error {
 	if len(b.Records) > PollBatchesMax(int(c.broker.options.ResponseMax)) {
 		return fmt.Errorf("with its headers it has %d bytes, which is too much for message_bus.max_message_size", len(b.Records))
 	}
-	if c.CheckSchemas(ctx, s, b); b.Verdict.Mismatch != nil { // The details may quote the message, which a problem must not.
+	c.CheckSchemas(ctx, s, b)
+	if b.Verdict.code == galgo.CodeSchemaMismatch { // The details may quote the message, which a problem must not.
 		return galgo.Errorf(galgo.CodeSchemaMismatch, "it fails the schema validation of the dead-letter topic")
 	}
 	return nil

@@ -18,6 +18,13 @@ func (v *View) ExportTarget(q *queues.Queue) (*Topic, error) {
 	return target, nil
 }
 
+// ExportsByKey reports whether the copies of a queue's dead letters go to the partitions of their keys. Kafka goes by the partition
+// of the original, and so does its group config here, unless that would break the order of a queue.
+func (v *View) ExportsByKey(q *queues.Queue, target *Topic) bool {
+	configured, _ := v.s.configuredTarget(q.Name)
+	return target.Options.KeyHash != galgo.KeyHashCustom && (configured == "" || v.s.queues.HasOrdered(target.Stream, target.ID))
+}
+
 // TargetID returns the value of queues.Queue.Target for a topic, which may be nil.
 func TargetID(t *Topic) queues.TopicID {
 	if t == nil {

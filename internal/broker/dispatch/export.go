@@ -144,8 +144,7 @@ func (e *export) page(c Caller) error {
 	if err != nil {
 		return err
 	}
-	to, ok := view.Partition(target, source.Partition.ID%max(target.Partitions, 1))
-	if !ok || view.IsRestoring(target) {
+	if target.Partitions == 0 || view.IsRestoring(target) {
 		return errors.New("the dead-letter topic has no partition, or is being restored")
 	}
 	listed, status, code := s.list(c.ctx, c.waiter, source, queue.Step{Action: queue.List, State: queue.Dead, From: e.from, To: queue.End, Count: exportPage})
@@ -162,8 +161,13 @@ func (e *export) page(c Caller) error {
 	if err := e.read(c, copier, listed, int(min(capacity, exportBytes))); err != nil || len(copier.copies) == 0 {
 		return err
 	}
-	s.cfg.SendCopies(c.ctx, source.Queue.Exporter, to, copier.copies)
-	return e.record(c, copier)
+	copier.place(c, view, target)
+	s.cfg.SendCopies(c.ctx, source.Queue.Exporter, target, copier.copies)
+	err = e.record(c, copier)
+	if e.failure == nil && e.from != queue.End { // A job that has died behind the pass goes before the later ones of its key.
+		e.from = 0
+	}
+	return err
 }
 
 // read makes the copies of as many listed dead letters as fit, and moves the pass beyond them.

@@ -22,9 +22,13 @@ type Copy struct {
 	Producer galgo.ClientID
 	Number   uint64
 	Records  batch.Batch
+	To       *metadata.Partition
+	// Follows is the previous copy with the same key, if any. This one must not be stored while that is yet to be sent again.
+	Follows *Copy
 	// Err says why the copy is not stored. If it is set already, there is nothing to send.
 	Err error
 
+	key            string
 	offset, diedAt uint64
 }
 
@@ -81,10 +85,26 @@ func (c *copier) add(r *galgo.Record, dead *queue.Run) {
 	death := sha256.Sum256(fmt.Append(nil, c.source.Partition.Group, c.source.Partition.PurgeGeneration, r.Offset, dead.Time, cause))
 	q := c.source.Queue
 	source := sha256.Sum256(fmt.Append(nil, q.Stream, q.Topic, q.ID, q.CreatedAt, c.source.Partition.ID))
-	copied := Copy{Producer: partition.NewProducer(partition.ExportProducer, source[:]).ID, Number: binary.LittleEndian.Uint64(death[:]), offset: r.Offset, diedAt: dead.Time}
+	copied := Copy{Producer: partition.NewProducer(partition.ExportProducer, source[:]).ID, Number: binary.LittleEndian.Uint64(death[:]), key: string(r.Key), offset: r.Offset, diedAt: dead.Time}
 	var m galgo.Message
 	if m, _, copied.Err = record.Encode(nil, r); copied.Err == nil {
 		copied.Records, copied.Err = batch.Append(nil, []galgo.Message{m})
 	}
 	c.copies = append(c.copies, copied)
+}
+
+// place gives each copy its partition. A retry finds the same one, and so is recognised, unless the target has changed.
+func (c *copier) place(by Caller, view *metadata.View, target *metadata.Topic) {
+	byKey, hash, last := view.ExportsByKey(c.source.Queue, target), target.Options.KeyHash, map[string]*Copy{}
+	if byKey {
+		hash = by.fetcher.KeyHash(by.ctx, view, target)
+	}
+	for i := range c.copies {
+		copied, id := &c.copies[i], c.source.Partition.ID%target.Partitions
+		if byKey && copied.key != "" {
+			id = hash.Partition([]byte(copied.key), target.Partitions)
+			copied.Follows, last[copied.key] = last[copied.key], copied
+		}
+		copied.To, _ = view.Partition(target, id)
+	}
 }

@@ -40,8 +40,8 @@ type Config struct {
 	Refused  func(limit string, attrs ...slog.Attr)
 	// Delivered counts the messages that workers get.
 	Delivered func(messages, bytes int)
-	// SendCopies stores dead letters in a partition for a user, whose rights the caller has checked, and sets their errors.
-	SendCopies func(context.Context, schema.Actor, *metadata.Partition, []Copy)
+	// SendCopies stores dead letters in a topic for a user, whose rights the caller has checked, and sets their errors.
+	SendCopies func(context.Context, schema.Actor, *metadata.Topic, []Copy)
 }
 
 // Service holds the dispatchers of a node. It is safe for concurrent use.

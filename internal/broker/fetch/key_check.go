@@ -85,13 +85,11 @@ type keyChecker struct {
 	topic   *metadata.Topic
 	search  KeySearch
 	left    int // bytes
-
-	passesDeadLetters bool
 }
 
 // CheckKeys continues the check of a topic until ctx ends, and searches for the wanted keys. It checks no permission.
 func (f *Fetcher) CheckKeys(ctx context.Context, view *metadata.View, t *metadata.Topic, search KeySearch) KeyCheck {
-	c := keyChecker{KeyCheck{Partitions: t.Partitions, KeyHash: f.KeyHash(ctx, view, t), Compacted: t.Options.Configs.Compacted()}, f, t, search, keyCheckBytes, false}
+	c := keyChecker{KeyCheck{Partitions: t.Partitions, KeyHash: f.KeyHash(ctx, view, t), Compacted: t.Options.Configs.Compacted()}, f, t, search, keyCheckBytes}
 	if len(search.Wanted) > 0 {
 		c.left, c.Holders = keySearchBytes, map[string][]uint32{}
 	}
@@ -177,8 +175,8 @@ func (c *keyChecker) read(ctx context.Context, p *metadata.Partition, from, end 
 }
 
 func (c *keyChecker) isMisplaced(r *record.Record, partition uint32) bool {
-	if r.Key == nil || len(r.Key) == 0 && !c.Compacted || c.KeyHash.Partition(r.Key, c.topic.Partitions) == partition {
+	if r.Key == nil || len(r.Key) == 0 && !c.Compacted {
 		return false
 	}
-	return !c.passesDeadLetters || r.LastHeader(record.HeaderDeadLetterTopic) == nil
+	return c.KeyHash.Partition(r.Key, c.topic.Partitions) != partition
 }

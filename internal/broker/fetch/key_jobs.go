@@ -29,8 +29,6 @@ type checkedRange struct{ from, below uint64 }
 
 // FindMisplaced continues the search for a job whose key has another partition under a hash, and returns its offset. If it finds
 // none, it returns how far it has come, and whether that is the end. It checks no permission.
-//
-// A queue is sent the dead letters of other topics whatever their keys are, so it may also take them on.
 func (f *Fetcher) FindMisplaced(ctx context.Context, t *metadata.Topic, hash galgo.KeyHash, jobs Jobs) (offset uint64, found, ended bool) {
 	p, end := jobs.Partition, cmp.Or(jobs.Below, noEnd)
 	at := jobPlacement{placement{p.Group, p.PurgeGeneration, t.Partitions, hash}, jobs.Epoch}
@@ -38,7 +36,7 @@ func (f *Fetcher) FindMisplaced(ctx context.Context, t *metadata.Topic, hash gal
 	if jobs.From < checked.from || jobs.From > checked.below {
 		checked = checkedRange{jobs.From, jobs.From}
 	}
-	c := keyChecker{KeyCheck: KeyCheck{Partitions: t.Partitions, KeyHash: hash}, fetcher: f, topic: t, left: keyCheckBytes, passesDeadLetters: jobs.Epoch == 0}
+	c := keyChecker{KeyCheck: KeyCheck{Partitions: t.Partitions, KeyHash: hash}, fetcher: f, topic: t, left: keyCheckBytes}
 	checked.below, ended = c.read(ctx, p, checked.below, end, func([]byte, bool) {})
 	f.service.jobKeys.Set(at, checked)
 	return checked.below, c.Mixed && checked.below < end, ended

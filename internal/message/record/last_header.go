@@ -1,8 +1,5 @@
 package record
 
-// HeaderDeadLetterTopic names the topic from which a dead letter has come, as in Kafka.
-const HeaderDeadLetterTopic = "__dlq.errors.topic"
-
 // LastHeader returns the value of the last header with a name, or nil. Call it before the headers are consumed.
 func (r *Encoded) LastHeader(name string) []byte {
 	if len(r.headers.rest) <= 1 { // only their count

@@ -401,16 +401,6 @@ func TestASeekTakesOneHashForAllPartitions(t *testing.T) {
 	k.refuses(err, galgo.CodeInvalidOffset)
 }
 
-func TestAnOrderedQueueTakesOnDeadLetters(t *testing.T) {
-	t.Parallel()
-	k := newKeyedTopic(t)
-	for i := range keyedKeys {
-		dead := &kgo.Record{Key: nthKey(i), Value: nthKey(i), Headers: []kgo.RecordHeader{{Key: record.HeaderDeadLetterTopic, Value: []byte("orders")}}}
-		k.ok(k.producer.ProduceSync(t.Context(), dead).FirstErr())
-	}
-	k.ordered().finish(keyedKeys)
-}
-
 func TestABacklogThatMayHideItsKeysRunsOneJobAtATime(t *testing.T) {
 	t.Parallel()
 	k, ctx := newKeyedTopic(t), t.Context()
@@ -449,7 +439,7 @@ func TestAReaderCannotRestrictTheProducersOfATopic(t *testing.T) {
 	k.is(k.sendKeys(galgo.KeyHashKafka)+k.sendKeys(galgo.KeyHashLibrdkafka), "0")
 	_, err = k.queue().Create(ctx, client.End(), client.QueueOptions{Ordered: new(true)})
 	k.ok(err)
-	k.ok(create())
+	k.refuses(create(), galgo.CodeUnauthorized) // It could outlast the first.
 }
 
 func TestDeletedQueueEndsTheCheckOfKeys(t *testing.T) {

@@ -1,0 +1,86 @@
+package integration
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/client"
+)
+
+// sendDeadLetters has a queue of a new topic with one partition reject some jobs of each key, whose values ascend.
+func (k keyedTopic) sendDeadLetters(topic string, jobs int, o client.QueueOptions) {
+	ctx, queue := k.t.Context(), k.own.Queue(topic, topic)
+	_, err := k.own.Admin().CreateTopic(ctx, client.TopicSpec{Name: topic, Partitions: 1})
+	k.ok(err)
+	for i := range jobs {
+		k.producer.Produce(ctx, &kgo.Record{Topic: topic, Key: nthKey(i % keyedKeys), Value: fmt.Append(nil, i)}, nil)
+	}
+	k.ok(k.producer.Flush(ctx))
+	_, err = queue.Create(ctx, client.Beginning(), o)
+	k.ok(err)
+	k.until("all jobs are dead", func() bool {
+		got, err := queue.Receive(ctx, client.ReceiveOptions{Max: jobs})
+		k.ok(err)
+		k.ok(queue.Acknowledge(ctx, client.AckAll(got, client.AckReject)))
+		jobs -= len(got)
+		return jobs == 0
+	})
+}
+
+func (k keyedTopic) awaitStored(count int) (records []galgo.Record) {
+	k.until("the copies are stored", func() bool {
+		records = k.stored()
+		return len(records) == count
+	})
+	return records
+}
+
+func TestCopiesOfDeadLettersGoToThePartitionsOfTheirKeys(t *testing.T) {
+	t.Parallel()
+	const jobs = 8 * keyedKeys
+	k := newKeyedTopic(t).ordered()
+	k.is(k.sendKeys(galgo.KeyHashLibrdkafka), "0")
+	k.sendDeadLetters("orders", jobs, client.QueueOptions{DeadLetterTopic: new("t")})
+	last := map[string]int{}
+	for _, r := range k.awaitStored(keyedKeys + jobs) {
+		n, _ := strconv.Atoi(string(r.Value))
+		if n < last[string(r.Key)] {
+			t.Errorf("copy %d follows copy %d of its key", n, last[string(r.Key)])
+		}
+		last[string(r.Key)] = n
+	}
+}
+
+func TestAnOrderedQueueTakesOnDeadLetters(t *testing.T) {
+	t.Parallel()
+	k := newKeyedTopic(t)
+	k.sendDeadLetters("orders", keyedKeys, client.QueueOptions{DeadLetterTopic: new("t")})
+	k.awaitStored(keyedKeys)
+	k.is(k.ordered().sendKeys(galgo.KeyHashKafka), "0")
+	k.stored()
+}
+
+func TestKafkasConfigKeepsKafkasPartitionForCopiesUnlessTheyNeedOrder(t *testing.T) {
+	t.Parallel()
+	k, ctx := newKeyedTopic(t), t.Context()
+	export := func(group string) {
+		k.succeeds(editOf(kmsg.ConfigResourceTypeGroupConfig, group, "errors.deadletterqueue.topic.name=t", "errors.deadletterqueue.copy.record.enable=true"))
+		k.sendDeadLetters(group, keyedKeys, client.QueueOptions{})
+		k.awaitStored(keyedKeys)
+	}
+	export("orders")
+	_, err := k.queue().Create(ctx, client.Beginning(), client.QueueOptions{Ordered: new(true)})
+	k.refuses(err, galgo.CodeInvalidOffset) // All copies are in partition 0.
+
+	_, err = k.queue().Create(ctx, client.End(), client.QueueOptions{Ordered: new(true)})
+	k.ok(errors.Join(err, k.own.PurgeTopic(ctx, kafkaStream, topicT)))
+	export("payments")
+	k.is(k.sendKeys(galgo.KeyHashKafka), "0")
+	k.stored()
+}
