@@ -196,8 +196,12 @@ func (p *Producer) submit(ctx context.Context, b *producerBatch) (*call, uint32,
 	if err != nil {
 		return nil, 0, err
 	}
-	fill(b.messages, now())
-	k, err := p.client.calls.newSend(p.key, partition, b.messages)
+	stored, hidesKey, err := p.client.topics.withKey(p.key, p.to, b.messages)
+	if err != nil {
+		return nil, 0, err
+	}
+	fill(stored, now(), hidesKey)
+	k, err := p.client.calls.newSend(p.key, partition, stored)
 	if err == nil {
 		err = p.client.calls.begin(ctx, k)
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/message/record"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -33,17 +34,16 @@ func (c *Client) SendMessages(ctx context.Context, stream, topic galgo.Identifie
 		return Placement{}, err
 	}
 	key := topicKey{stream, topic}
-	messages = complete(messages)
 	for retried := false; ; retried = true {
 		partition, err := c.resolve(ctx, key, p)
-		stored := messages
-		if err == nil && p.Kind == galgo.PartitioningKey {
-			stored, err = c.topics.withKey(key, p, messages)
-		}
 		if err != nil {
 			return Placement{}, err
 		}
-		placement, err := c.sendTo(ctx, key, partition, stored)
+		stored, hidesKey, err := c.topics.withKey(key, p, messages)
+		if err != nil {
+			return Placement{}, err
+		}
+		placement, err := c.sendTo(ctx, key, partition, complete(stored, hidesKey))
 		outdated := refused(err, galgo.CodeResourceNotFound) || refused(err, galgo.CodeKeyMisplaced)
 		if retried || p.Kind == galgo.PartitioningPartition || !outdated || OutcomeOf(err) != NotApplied {
 			return placement, err
@@ -110,11 +110,11 @@ func sendError(key topicKey, partition uint32, err error) error {
 
 // complete returns messages that all have ids and timestamps. If any message lacks one, it fills in
 // a copy of the slice.
-func complete(messages []galgo.Message) []galgo.Message {
+func complete(messages []galgo.Message, hidesKey bool) []galgo.Message {
 	for i := range messages {
 		if messages[i].ID == (galgo.MessageID{}) || messages[i].Timestamp == 0 {
 			messages = slices.Clone(messages)
-			fill(messages, now())
+			fill(messages, now(), hidesKey)
 			break
 		}
 	}
@@ -122,10 +122,10 @@ func complete(messages []galgo.Message) []galgo.Message {
 }
 
 // fill sets missing ids and timestamps.
-func fill(messages []galgo.Message, µs uint64) {
+func fill(messages []galgo.Message, µs uint64, hidesKey bool) {
 	for i := range messages {
 		for messages[i].ID == (galgo.MessageID{}) {
-			messages[i].ID = newMessageID()
+			messages[i].ID = newMessageID(hidesKey)
 		}
 		if messages[i].Timestamp == 0 {
 			messages[i].Timestamp = µs
@@ -133,7 +133,11 @@ func fill(messages []galgo.Message, µs uint64) {
 	}
 }
 
-func newMessageID() (id galgo.MessageID) {
+// newMessageID tells ordered queues by the id whether a message without a key may have had one.
+func newMessageID(hidesKey bool) (id galgo.MessageID) {
+	if !hidesKey {
+		return record.OwnID(rand.Uint64(), rand.Uint64())
+	}
 	binary.LittleEndian.PutUint64(id[:8], rand.Uint64())
 	binary.LittleEndian.PutUint64(id[8:], rand.Uint64())
 	return id

@@ -76,8 +76,11 @@ func (t *topicCache) pick(key topicKey, p galgo.Partitioning) (partition uint32,
 	return partition, true
 }
 
-// withKey returns the messages of a keyed send as they are stored, after its topic has been resolved.
-func (t *topicCache) withKey(key topicKey, p galgo.Partitioning, messages []galgo.Message) ([]galgo.Message, error) {
+// withKey returns the messages of a send as they are stored, after its topic has been resolved.
+func (t *topicCache) withKey(key topicKey, p galgo.Partitioning, messages []galgo.Message) (_ []galgo.Message, hidesKey bool, _ error) {
+	if p.Kind != galgo.PartitioningKey {
+		return messages, false, nil
+	}
 	var known cachedTopic
 	t.mu.Lock()
 	if e := t.topics[key]; e != nil {
@@ -85,12 +88,12 @@ func (t *topicCache) withKey(key topicKey, p galgo.Partitioning, messages []galg
 	}
 	t.mu.Unlock()
 	if err := known.keyHash.CheckPlaces(known.partitions); err != nil {
-		return nil, &Error{Call: describe("send to", key.stream, "/", key.topic), Err: err}
+		return nil, false, &Error{Call: describe("send to", key.stream, "/", key.topic), Err: err}
 	}
 	if known.storesKeys {
-		return record.WithKey(messages, p.Key), nil
+		return record.WithKey(messages, p.Key), false, nil
 	}
-	return messages, nil
+	return messages, true, nil
 }
 
 // resolve picks the partition for a batch. The server could pick it too, but then a retry might go

@@ -217,8 +217,8 @@ func completeMessage(m *galgo.Message, r *galgo.Record, now time.Time) {
 	if r.Time.IsZero() {
 		m.Timestamp = uint64(now.UnixMicro())
 	}
-	for m.ID == (galgo.MessageID{}) {
-		m.ID = newMessageID()
+	if m.ID == (galgo.MessageID{}) {
+		m.ID = newMessageID(false)
 	}
 }
 

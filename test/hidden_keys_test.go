@@ -35,8 +35,14 @@ func TestJobsWithHiddenKeysRunOneAtATimeOrAreRefused(t *testing.T) {
 		t.Errorf("a topic with Kafka's hash answers %v", err)
 	}
 
-	jobs, queue := []string{"open", "pay", "close"}, c.Queue("s.t", "work")
-	for _, job := range jobs {
+	// A key that is shown comes first, and its hash is theirs too.
+	key := []byte{0}
+	for galgo.KeyPartition(key, 3) != 1 {
+		key[0]++
+	}
+	must(c.SendMessages(ctx, streamS, galgo.NamedID("t"), galgo.ByKey(key), []galgo.Message{textMessage("open")}))
+	jobs, queue := []string{"open", "pay", "ship", "close"}, c.Queue("s.t", "work")
+	for _, job := range jobs[1:] {
 		must(sdk.send("s", "t", 1, job))
 	}
 	for len(jobs) > 0 {

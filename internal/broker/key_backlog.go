@@ -1,7 +1,9 @@
 package broker
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"galgo"
@@ -53,9 +55,9 @@ func (c *Conn) CheckNewQueue(ctx context.Context, who schema.Actor, t *metadata.
 	if job == nil {
 		return fit, err
 	}
-	return none, galgo.Errorf(galgo.CodeInvalidOffset, "the ordered queue %q is not created, because the key of message %d:%d belongs to another partition, and would run out of order; "+
+	return none, galgo.Errorf(galgo.CodeInvalidOffset, "the ordered queue %q is not created, because %v, so jobs would run out of order; "+
 		"run the older jobs with a queue that is not ordered, and begin this one with --from at a time after the partitions or the producers' hash have changed. "+
-		"Only if a partitioner of your own has placed all keys, run galgo topic update %s --key-hash custom", d.Name, job.partition, job.offset, e.FullName())
+		"Only if a partitioner of your own has placed all keys, run galgo topic update %s --key-hash custom", d.Name, job, e.FullName())
 }
 
 // backlogSince returns the messages that were stored from a time in µs on.
@@ -88,8 +90,8 @@ func (c *Conn) CheckReplay(ctx context.Context, who schema.Actor, q *queues.Queu
 	if job == nil {
 		return fit, err
 	}
-	return none, galgo.Errorf(galgo.CodeInvalidOffset, "the ordered queue %q cannot go back to job %d:%d, whose key belongs to another partition, and would run out of order; "+
-		"seek to a time after the partitions or the hash have changed, or run the older jobs with a queue that is not ordered", q.Name, job.partition, job.offset)
+	return none, galgo.Errorf(galgo.CodeInvalidOffset, "the ordered queue %q cannot go back, because %v, so jobs would run out of order; "+
+		"seek to a time after the partitions or the hash have changed, or run the older jobs with a queue that is not ordered", q.Name, job)
 }
 
 // SettleBacklog makes later sends agree with the backlog that an ordered queue has taken on. The first of them would settle the hash
@@ -106,26 +108,46 @@ func (c *Conn) SettleBacklog(ctx context.Context, fit KeyFit) error {
 	return nil
 }
 
-type jobPlace struct {
+// strayJob is a job that could be overtaken by a later one of its key in another partition.
+type strayJob struct {
 	partition uint32
 	offset    uint64
+	hidden    bool
+}
+
+func (j *strayJob) String() string {
+	if j.hidden {
+		return fmt.Sprintf("message %d:%d may be from one of Iggy's SDKs, which hash a key their own way and do not send it, while the topic's other keys have another hash", j.partition, j.offset)
+	}
+	return fmt.Sprintf("the key of message %d:%d belongs to another partition", j.partition, j.offset)
+}
+
+// backlogKeys is fetch.JobKeys for all partitions.
+type backlogKeys struct {
+	misplaced, hidden *strayJob
+	shown             bool
 }
 
 // searchBacklog tries each hash that the topic may still get. If none fits, it returns a job that disagrees with that of the newest keys.
-func (c *Conn) searchBacklog(ctx context.Context, who schema.Actor, t *metadata.Topic, backlog []fetch.Jobs) (_ KeyFit, misplaced *jobPlace, _ error) {
+func (c *Conn) searchBacklog(ctx context.Context, who schema.Actor, t *metadata.Topic, backlog []fetch.Jobs) (_ KeyFit, misplaced *strayJob, _ error) {
+	var whole backlogKeys
 	fit := KeyFit{topic: t}
 	left, _ := t.Options.SettledHashes()
 	for hash := c.fetcher.KeyHash(ctx, c.View(), t); !left.IsEmpty(); left &^= schema.OnlyKeyHash(hash) {
 		hash = left.Choose(hash)
-		job, err := c.searchUnder(ctx, who, t, hash, backlog)
-		switch {
-		case err != nil:
+		keys, err := c.searchUnder(ctx, who, t, hash, backlog)
+		if err != nil {
 			return KeyFit{}, nil, err
-		case job == nil:
-			fit.hashes |= schema.OnlyKeyHash(hash)
-		case misplaced == nil:
-			misplaced = job
 		}
+		if keys.misplaced == nil {
+			fit.hashes, whole = fit.hashes|schema.OnlyKeyHash(hash), keys
+		}
+		misplaced = cmp.Or(misplaced, keys.misplaced)
+	}
+	// Programs that choose their own ids look like those SDKs too. If such a sender has shown keys that the SDKs would have put
+	// elsewhere, its other messages are taken to have none.
+	if whole.hidden != nil && (!whole.shown || fit.hashes.Has(galgo.KeyHashIggy)) {
+		fit.hashes, misplaced = fit.hashes.WithHiddenKeys(), whole.hidden
 	}
 	if fit.hashes.IsEmpty() {
 		return KeyFit{}, misplaced, nil
@@ -134,28 +156,30 @@ func (c *Conn) searchBacklog(ctx context.Context, who schema.Actor, t *metadata.
 }
 
 // searchUnder reads for as long as the request may take. The node remembers how far it has come, so retries reach any end.
-func (c *Conn) searchUnder(ctx context.Context, who schema.Actor, t *metadata.Topic, hash galgo.KeyHash, backlog []fetch.Jobs) (*jobPlace, error) {
+func (c *Conn) searchUnder(ctx context.Context, who schema.Actor, t *metadata.Topic, hash galgo.KeyHash, backlog []fetch.Jobs) (all backlogKeys, _ error) {
 	for _, jobs := range backlog {
-		var offset uint64
-		var found, ended bool
+		var keys fetch.JobKeys
 		code := c.Retry(ctx, func() galgo.Code {
 			for advanced := true; advanced && c.broker.clock.Now().Sub(c.waiter.Begun()) < await.RetryTimeout; {
-				before := offset
-				c.fetcher.Paced(ctx, who.User, func() { offset, found, ended = c.fetcher.FindMisplaced(ctx, t, hash, jobs) })
-				if found || ended {
+				before := keys.Offset
+				c.fetcher.Paced(ctx, who.User, func() { keys = c.fetcher.FindMisplaced(ctx, t, hash, jobs) })
+				if keys.Misplaced || keys.Ended {
 					return galgo.CodeOK
 				}
-				advanced = offset > before
+				advanced = keys.Offset > before
 			}
 			return galgo.CodeTransientNotAccepted
 		})
 		switch {
-		case found:
-			return &jobPlace{jobs.Partition.ID, offset}, nil
+		case keys.Misplaced:
+			return backlogKeys{misplaced: &strayJob{partition: jobs.Partition.ID, offset: keys.Offset}}, nil
 		case code != galgo.CodeOK:
-			return nil, galgo.Errorf(code, "the keys of an ordered queue's jobs are checked first, and that has reached offset %d of partition %d; try again, and it goes on from there",
-				offset, jobs.Partition.ID)
+			return all, galgo.Errorf(code, "the keys of an ordered queue's jobs are checked first, and that has reached offset %d of partition %d; try again, and it goes on from there",
+				keys.Offset, jobs.Partition.ID)
+		case keys.Hidden:
+			all.hidden = &strayJob{partition: jobs.Partition.ID, offset: keys.HiddenAt, hidden: true}
 		}
+		all.shown = all.shown || keys.Shown
 	}
-	return nil, nil
+	return all, nil
 }

@@ -31,8 +31,8 @@ func CheckKeyMove(q *Query, t *metadata.Topic, partitions uint32, hash galgo.Key
 	}
 	hashes, _ := t.Options.SettledHashes()
 	return q.refuseUnfinished(t, "the hash "+hash.String()+" would move keys", func(jobs fetch.Jobs) bool {
-		_, found, ended := q.conn.fetcher.FindMisplaced(q.ctx, t, hash, jobs)
-		return found || !ended || hashes&schema.HiddenKeys != 0
+		keys := q.conn.fetcher.FindMisplaced(q.ctx, t, hash, jobs)
+		return keys.Misplaced || !keys.Ended || keys.Hidden && hashes&schema.HiddenKeys != 0
 	})
 }
 

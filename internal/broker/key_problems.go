@@ -53,9 +53,10 @@ func (b *Broker) checkKeysOfJobs(ctx context.Context, f *fetch.Fetcher, l *probl
 
 func findMisplacedJob(ctx context.Context, f *fetch.Fetcher, view *metadata.View, t *metadata.Topic, jobs fetch.Jobs) (offset uint64, found bool) {
 	if hasHashedKeys(t) && ctx.Err() == nil {
-		offset, found, _ = f.FindMisplaced(ctx, t, f.KeyHash(ctx, view, t), jobs)
+		keys := f.FindMisplaced(ctx, t, f.KeyHash(ctx, view, t), jobs)
+		return keys.Offset, keys.Misplaced
 	}
-	return offset, found
+	return 0, false
 }
 
 func hasHashedKeys(t *metadata.Topic) bool {

@@ -153,8 +153,9 @@ func (q *Query) retryBarriers(t *metadata.Topic, ends []uint64) (behind []uint32
 			behind = append(behind, p.ID)
 		}
 	}
-	retries, cancel := context.WithTimeout(q.ctx, barrierRetryTime)
+	retries, cancel := context.WithCancel(q.ctx)
 	defer cancel()
+	defer q.conn.broker.clock.AfterFunc(barrierRetryTime, cancel).Stop()
 	q.conn.Retry(retries, func() galgo.Code {
 		if behind = q.passBarriers(t, behind); len(behind) > 0 {
 			return galgo.CodeTransientNotAccepted

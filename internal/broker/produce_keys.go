@@ -118,8 +118,8 @@ func (r *keyRule) fit(b *Batch) (keyFit, error) {
 		}
 		return !f.hashes.IsEmpty()
 	})
-	if f.hidden && !f.hashes.Has(galgo.KeyHashIggy) {
-		f.hashes = 0
+	if f.hidden {
+		f.hashes = f.hashes.WithHiddenKeys()
 	}
 	return f, err
 }
@@ -145,7 +145,7 @@ func (c *Conn) findMisplaced(ctx context.Context, s *Session, b *Batch) (*valida
 			if !c.awaitKeyMove(ctx, rule.topic) {
 				return nil, galgo.CodeTransientNotAccepted
 			}
-		case fit.hashes == rule.hashes && (rule.settled || !fit.hidden):
+		case fit.hashes == rule.hashes:
 			b.Verdict.placement = rule.placement
 			return nil, galgo.CodeOK
 		case !fit.hashes.IsEmpty():
@@ -181,14 +181,14 @@ func (c *Conn) settleKeys(ctx context.Context, by schema.Actor, view *metadata.V
 		switch sample := own.fetcher.SampleKeys(ctx, view, t); {
 		case !sample.Complete:
 			return false
-		case fit.hidden && !sample.HasKeys:
-			k.Found = schema.OnlyKeyHash(galgo.KeyHashIggy) | schema.HiddenKeys
-			e, _ := entryOf(view, t.Stream, t.ID)
-			c.Warn("ordered queues run one job of a partition at a time, because Iggy's SDK does not send the key that it hashes; give each message the header galgo.key, and create the queues again",
-				slog.String("topic", e.FullName()))
 		case !sample.Fitting.IsEmpty():
 			k.Found = sample.Fitting
 		}
+	}
+	if fit.hidden && k.Found.Has(galgo.KeyHashIggy) {
+		e, _ := entryOf(view, t.Stream, t.ID)
+		c.Warn("ordered queues run each job without a key alone in its partition, because Iggy's SDK does not send the key that it hashes; give each message the header galgo.key",
+			slog.String("topic", e.FullName()))
 	}
 	return own.proposeSettlement(ctx, k)
 }
@@ -220,6 +220,9 @@ func (r *keyRule) explain(topic string, fit *keyFit, origin KeyOrigin) string {
 			"to the client's default, or declare a partitioner of your own: galgo topic update %[1]s --key-hash custom", topic, r.partition, count)
 	case origin != KeysOfPartitioner:
 		remedy = "name no partition, or the one that this hash gives"
+	}
+	if r.hashes&schema.HiddenKeys != 0 {
+		remedy += "; the topic has that hash because messages without a key may be from Iggy's SDKs, so once those have stopped and the queue has finished them, you may set --key-hash kafka"
 	}
 	return fmt.Sprintf("topic %q has an ordered queue and keys with the hash %v, by which this key is not in partition %d of %d; %s. Restart a producer that "+
 		"has not noticed new partitions. Declare a partitioner of your own with galgo topic update %[1]s --key-hash custom", topic, hash, r.partition, count, remedy)

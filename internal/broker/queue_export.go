@@ -76,7 +76,7 @@ func (c *Conn) sendCopy(ctx context.Context, who schema.Actor, t *metadata.Topic
 		switch {
 		case !c.broker.clock.Wait(ctx, replied, deadline):
 			return galgo.Errorf(galgo.CodeTransientNotCommitted, "partition %d of the dead-letter topic does not respond", copied.To.ID)
-		case code == galgo.CodeKeyMisplaced: // The next attempt places it anew.
+		case code == galgo.CodeKeyMisplaced: // The next attempt places it again.
 			return galgo.Errorf(galgo.CodeTransientNotAccepted, "the partitions or the hash of the dead-letter topic have just changed")
 		case code != galgo.CodeOK:
 			return galgo.Errorf(code, "partition %d of the dead-letter topic refuses it, perhaps for lack of a majority or of space", copied.To.ID)

@@ -17,7 +17,7 @@ import (
 //	  9     8  created at
 //	 17     4  partitions  as seen
 //	 21     1  found       the hashes of the keys that the topic has; it counts only if none are settled
-//	 22     1  fitting     those of the batch; it counts only if it leaves one
+//	 22     1  fitting     those of the batch, and HiddenKeys to add that; it counts only if it leaves one
 type KeySettlement struct {
 	Stream, Topic  uint32
 	CreatedAt      uint64
@@ -66,7 +66,7 @@ func (s *state) settleKeys(k KeySettlement) Output {
 		hashes = k.Found
 	}
 	if left := hashes & (k.Fitting | schema.HiddenKeys); !left.IsEmpty() {
-		hashes = left
+		hashes = left | k.Fitting&schema.HiddenKeys
 	}
 	done.Changes = s.replaceOptions(old, old.Options.WithSettledHashes(hashes))
 	return done

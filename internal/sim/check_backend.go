@@ -170,6 +170,7 @@ func (b *checkedBackend) checkWrite(req partition.WriteHeader, body partition.Wr
 		w.fail("offsets", "write %d of group %d at node %d fails with %v", op, g.id, b.n.id, r.Code)
 	case op == partition.OpStoreOffset:
 		g.checkOffsetResponse(w, req, body, r)
+	case body == (partition.ReadBarrier{}) && b.n.cluster == nil: // A single node needs no op for it.
 	case !g.hasApplied(vsr.Op(r.Op)):
 		w.fail("acknowledged", "write %d of group %d at node %d is acknowledged at op %d, which no replica has applied", op, g.id, b.n.id, r.Op)
 	case op == partition.OpFence:

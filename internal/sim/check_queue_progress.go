@@ -179,7 +179,11 @@ func (d *queueDrain) checkIdle() {
 		return
 	}
 	epoch, logged, views, delivered := q.epoch, len(g.queues.logged), len(g.viewStarts), w.cover.QueueDelivered
+	awaitsRules := q.order == queue.DeadStop // liftControls has changed the order, and the partition learns that by an op.
 	allow := func(most int, when string) {
+		if awaitsRules {
+			most++
+		}
 		ops := slices.DeleteFunc(slices.Clone(g.queues.logged[logged:]), func(l loggedQueueOp) bool { return l.status.Epoch != epoch })
 		if len(ops) > most && len(g.viewStarts) == views {
 			d.fail("Q9", "%d workers on %d nodes cause %d ops in group %d %s", crowd, len(w.nodes), len(ops), g.id, when)

@@ -23,6 +23,8 @@ type queueCheck struct {
 	copies   map[deadLetterName][]sentCopy
 	hurried  map[messagePlace]bool   // whose time of delivery the operator has brought forward
 	created  map[queueInGroup]uint64 // the times of the ordered queues, also of deleted ones, whose last ops may follow
+
+	mayLackAnyKey map[queueInGroup]bool // see keyOf
 	// steps has the results of the steps of clients, each of which has a reason of its own. A refused one has nil.
 	steps map[string]*queue.Result
 
@@ -42,7 +44,7 @@ func newQueueCheck(w *world) *queueCheck {
 	return &queueCheck{
 		w: w, ops: map[queue.Sender]*sentQueueOp{}, lanes: map[queueLaneKey]*queueLane{}, epochs: map[uint64]*queueEpoch{},
 		byHolder: map[uint64][]*loggedTake{}, steps: map[string]*queue.Result{}, copies: map[deadLetterName][]sentCopy{},
-		hurried: map[messagePlace]bool{}, created: map[queueInGroup]uint64{},
+		hurried: map[messagePlace]bool{}, created: map[queueInGroup]uint64{}, mayLackAnyKey: map[queueInGroup]bool{},
 	}
 }
 

@@ -348,7 +348,7 @@ func (c *queueChange) scan() {
 				return
 			}
 			c.admit(&q.messages[offset], at.send.delivery(i))
-			q.messages[offset].key = c.keyOf(at, i)
+			q.messages[offset].key = c.keyOf(at, i, offset)
 		case at == nil || !c.g.has(c.p.Op, offset):
 			c.w.cover.QueueGaps++
 		case c.isOwed(at, offset):

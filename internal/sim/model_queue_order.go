@@ -2,8 +2,11 @@ package sim
 
 import (
 	"maps"
+	"slices"
 
+	"galgo"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition/queue"
 	"galgo/internal/vsr"
 )
@@ -28,23 +31,33 @@ func (c *queueCheck) noteCreations(view *metadata.View) {
 		return
 	}
 	for p := range view.AllPartitions() {
+		t, _ := view.TopicOf(p)
+		hashes, _ := t.Options.SettledHashes()
 		for q := range view.Queues().OfTopic(p.Stream, p.Topic) {
-			c.created[queueInGroup{vsr.GroupID(p.Group), q.ID}] = q.CreatedAt
+			at := queueInGroup{vsr.GroupID(p.Group), q.ID}
+			c.created[at] = q.CreatedAt
+			c.mayLackAnyKey[at] = c.mayLackAnyKey[at] || !hashes.Has(galgo.KeyHashIggy) || !view.Level().Has(schema.SettledKeys)
 		}
 	}
 }
 
 // keyOf returns the key that a queue must note for a message of a batch. One without a key that is older than the queue counts as
-// having a hidden one, unless it is a record of Kafka's.
-func (c *queueChange) keyOf(at *storedSend, i int) uint64 {
+// having a hidden one, unless it is a record of Kafka's. That is the empty key if a view of the scanning node may have had no use for
+// queue.AnyKey.
+func (c *queueChange) keyOf(at *storedSend, i int, offset uint64) uint64 {
 	isMirrored := at.send.client == nil
 	key, isRecord := at.send.key(i), isMirrored || at.send.compress && at.send.sequence != nil
 	switch {
 	case c.q.order == queue.Unordered:
 		return 0
 	case key == nil && !isRecord && at.time < c.created[queueInGroup{c.g.id, c.q.id}]:
+		empty := queue.HashKey([]byte{})
+		hasEmpty := func(r queue.Run) bool { return r.From <= offset && offset < r.To && r.Key == empty }
+		if c.mayLackAnyKey[queueInGroup{c.g.id, c.q.id}] && slices.ContainsFunc(c.op.Scan.Runs, hasEmpty) {
+			return empty
+		}
 		c.w.cover.QueueHiddenKeys++
-		return queue.HashKey([]byte{})
+		return queue.AnyKey
 	}
 	return queue.HashKey(key)
 }
@@ -60,10 +73,27 @@ func (q *queueModel) busyKeys() map[uint64]bool {
 	return busy
 }
 
-// startable counts the messages of the backlog whose keys are free.
+// mayBeOneKey reports whether one of two keys is hidden, and the other is not.
+func mayBeOneKey(a, b uint64) bool {
+	return a != 0 && b != 0 && (a == queue.AnyKey) != (b == queue.AnyKey)
+}
+
+func isExcluded(key uint64, busy map[uint64]bool) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(busy)), func(other uint64) bool { return mayBeOneKey(key, other) })
+}
+
+// startable counts the messages of the backlog whose keys are free, up to one that waits because of a hidden key.
 func (q *queueModel) startable() (n uint64) {
-	busy := q.busyKeys()
+	busy, ahead := q.busyKeys(), q.busyKeys()
 	for _, m := range q.all() {
+		if m.state == queue.Waiting && m.key == queue.AnyKey {
+			ahead[m.key] = true
+		}
+	}
+	for _, m := range q.all() {
+		if m.state == queue.Backlog && isExcluded(m.key, ahead) {
+			break
+		}
 		if m.state == queue.Backlog && !busy[m.key] {
 			n++
 		}
@@ -99,7 +129,7 @@ func (a *appliedOp) advanceKeys(q *queueModel) {
 	}
 	busy := q.busyKeys()
 	for _, m := range q.all() {
-		if m.state == queue.Waiting && !busy[m.key] {
+		if m.state == queue.Waiting && !busy[m.key] && !isExcluded(m.key, busy) {
 			a.change(m, queue.Ready, q.takes)
 			busy[m.key] = true
 			a.w.cover.QueueKeyAdvanced++
@@ -115,7 +145,7 @@ func (c *queueChange) checkOrder(offset uint64, m *queuedMessage) {
 	for at, other := range c.q.all() {
 		stops := other.state == queue.Dead && c.q.order == queue.DeadStop
 		isAhead := at < offset && (other.state == queue.Backlog || other.state == queue.Waiting && m.state == queue.Backlog)
-		if at != offset && other.key == m.key && (other.isInProgress() || isAhead || stops && m.state == queue.Backlog) {
+		if at != offset && (other.key == m.key || mayBeOneKey(other.key, m.key)) && (other.isInProgress() || isAhead || stops && m.state == queue.Backlog) {
 			c.fail("Q13", "offset %d is taken, although offset %d of its key is %+v", offset, at, *other)
 		}
 	}

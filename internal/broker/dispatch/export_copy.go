@@ -86,6 +86,9 @@ func (c *copier) add(r *galgo.Record, dead *queue.Run) {
 	q := c.source.Queue
 	source := sha256.Sum256(fmt.Append(nil, q.Stream, q.Topic, q.ID, q.CreatedAt, c.source.Partition.ID))
 	copied := Copy{Producer: partition.NewProducer(partition.ExportProducer, source[:]).ID, Number: binary.LittleEndian.Uint64(death[:]), key: string(r.Key), offset: r.Offset, diedAt: dead.Time}
+	if r.ID == (galgo.MessageID{}) { // It was a Kafka record, and must not pass for a message that hides its key.
+		r.ID = record.OwnID(copied.Number, binary.LittleEndian.Uint64(death[8:]))
+	}
 	var m galgo.Message
 	if m, _, copied.Err = record.Encode(nil, r); copied.Err == nil {
 		copied.Records, copied.Err = batch.Append(nil, []galgo.Message{m})

@@ -5,19 +5,16 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"galgo"
 	"galgo/internal/api/when"
-	"galgo/internal/broker/await"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
 	"galgo/internal/message/record"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/partition/queue"
 	"galgo/internal/sys/clock"
@@ -180,41 +177,6 @@ func (r *runner) holdRuns(runs int) {
 	}
 }
 
-// hiddenKey stands for any key that a producer has hashed and not sent.
-var hiddenKey = []byte{}
-
-// orderHiddenKeys gives all messages one key if the producers of the topic do not send theirs. The node that has taken the first
-// such message has settled that before, but this one may not know yet.
-func (r *runner) orderHiddenKeys(found *scanner) {
-	hashes := func() (_ schema.KeyHashes, settled bool) {
-		view := r.fetcher.View()
-		if t, ok := view.TopicOf(r.source.Partition); ok && view.ChecksKeys(t) {
-			return t.Options.SettledHashes()
-		}
-		return 0, true
-	}
-	if !found.ordered {
-		return
-	}
-	now, settled := hashes()
-	if !settled && slices.ContainsFunc(found.Runs, func(run queue.Run) bool { return run.Key == queue.HashKey(nil) }) {
-		ctx, cancel := context.WithCancel(r.ctx)
-		defer cancel()
-		defer r.clock.AfterFunc(changesTimeout, cancel).Stop()
-		await.True(ctx, &r.waiter, r.service.cfg.Backend.Fresh) // A queue goes on even while the metadata has no quorum.
-		now, _ = hashes()
-	}
-	if now&schema.HiddenKeys == 0 {
-		return
-	}
-	var runs []queue.Run
-	for _, run := range found.Runs {
-		run.Key = queue.HashKey(hiddenKey)
-		runs = queue.AppendRun(runs, run)
-	}
-	found.Runs = runs
-}
-
 // readNew waits for the object store only briefly, and only while it has found nothing, because all calls of the source wait too.
 func (r *runner) readNew(found *scanner, wanted uint64, stats *partition.Snapshot, mayWait bool) (code galgo.Code) {
 	ctx, cancel := r.untilChangesWait()
@@ -298,9 +260,7 @@ type scanner struct {
 	runsMax    int
 	backlogMax uint64 // messages
 
-	// checkedSince is when an ordered queue was created, in µs. Nothing tells whether an older message without a key has come
-	// from one of Iggy's SDKs, which hide theirs.
-	checkedSince uint64
+	checkedSince uint64 // when an ordered queue was created, in µs
 
 	// Neighbours often have the same time of delivery.
 	lastHeader []byte
@@ -319,9 +279,9 @@ func (s *scanner) addMessages(m *fetch.Messages) {
 			if s.ordered {
 				s.parsed.Read(headers)
 			}
-			key := s.parsed.Key
-			if key == nil && b.BaseTimestamp() < s.checkedSince && !record.IsGeneratedID(it.Frame().ID()) {
-				key = hiddenKey
+			key := s.hashOf(s.parsed.Key)
+			if s.ordered && key == 0 && record.MayHideKey(it.Frame().ID()) {
+				key = s.doubtOf(b)
 			}
 			s.add(b.BaseOffset()+uint64(it.Frame().OffsetDelta()), 1, key, s.header.In(headers))
 		}
@@ -332,18 +292,25 @@ func (s *scanner) addMessages(m *fetch.Messages) {
 func (s *scanner) addRecords(b batch.Batch) {
 	described, body := b.Compressed()
 	if !s.header.search(body) && !s.ordered {
-		s.add(b.BaseOffset(), uint64(b.MessageCount()), nil, nil)
+		s.add(b.BaseOffset(), uint64(b.MessageCount()), 0, nil)
 		return
 	}
 	records := record.NewScanner(body, described.BaseTime)
 	for i := range uint64(b.MessageCount()) {
 		next := records.Next()
-		s.add(b.BaseOffset()+i, 1, next.Key, s.header.inRecord(&next))
+		s.add(b.BaseOffset()+i, 1, s.hashOf(next.Key), s.header.inRecord(&next))
 	}
 }
 
+func (s *scanner) hashOf(key []byte) uint64 {
+	if !s.ordered {
+		return 0
+	}
+	return queue.HashKey(key)
+}
+
 // add adds consecutive messages with the same key and header.
-func (s *scanner) add(from, count uint64, key, header []byte) {
+func (s *scanner) add(from, count, key uint64, header []byte) {
 	if from+count <= s.To || s.isFull() {
 		return
 	}
@@ -351,10 +318,7 @@ func (s *scanner) add(from, count uint64, key, header []byte) {
 		s.lastHeader, s.lastRun = append(s.lastHeader[:0], header...), runOf(header)
 	}
 	run := s.lastRun
-	run.From, run.To = max(from, s.To), from+count
-	if s.ordered {
-		run.Key = queue.HashKey(key)
-	}
+	run.From, run.To, run.Key = max(from, s.To), from+count, key
 	if s.Runs, s.To = queue.AppendRun(s.Runs, run), run.To; run.State == queue.Backlog {
 		s.backlog += run.Len()
 	}

@@ -84,12 +84,13 @@ type keyChecker struct {
 	fetcher *Fetcher
 	topic   *metadata.Topic
 	search  KeySearch
-	left    int // bytes
+	left    int           // bytes
+	jobs    *checkedRange // nil unless it checks jobs
 }
 
 // CheckKeys continues the check of a topic until ctx ends, and searches for the wanted keys. It checks no permission.
 func (f *Fetcher) CheckKeys(ctx context.Context, view *metadata.View, t *metadata.Topic, search KeySearch) KeyCheck {
-	c := keyChecker{KeyCheck{Partitions: t.Partitions, KeyHash: f.KeyHash(ctx, view, t), Compacted: t.Options.Configs.Compacted()}, f, t, search, keyCheckBytes}
+	c := keyChecker{KeyCheck{Partitions: t.Partitions, KeyHash: f.KeyHash(ctx, view, t), Compacted: t.Options.Configs.Compacted()}, f, t, search, keyCheckBytes, nil}
 	if len(search.Wanted) > 0 {
 		c.left, c.Holders = keySearchBytes, map[string][]uint32{}
 	}
@@ -150,6 +151,9 @@ func (c *keyChecker) read(ctx context.Context, p *metadata.Partition, from, end 
 	below, mixed := from, false
 	visit := func(offset uint64, _ batch.Batch, m batch.Frame) {
 		r.Read(m.UserHeaders())
+		if c.jobs != nil {
+			c.jobs.note(offset, m.ID(), r.Key)
+		}
 		if c.isMisplaced(&r, p.ID) {
 			misplaced(r.Key, !r.Null)
 			mixed = mixed || !r.Null

@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/memo"
+	"galgo/internal/message/record"
 	"galgo/internal/metadata"
 )
 
@@ -25,19 +26,57 @@ type jobPlacement struct {
 	queueEpoch uint64
 }
 
-type checkedRange struct{ from, below uint64 }
+type checkedRange struct {
+	from, below uint64
+	// These enclose the messages whose senders may hide keys: those without a key, and those with one.
+	hidden, shown offsetRange
+}
 
-// FindMisplaced continues the search for a job whose key has another partition under a hash, and returns its offset. If it finds
-// none, it returns how far it has come, and whether that is the end. It checks no permission.
-func (f *Fetcher) FindMisplaced(ctx context.Context, t *metadata.Topic, hash galgo.KeyHash, jobs Jobs) (offset uint64, found, ended bool) {
+type offsetRange struct{ from, below uint64 }
+
+func (r *offsetRange) add(offset uint64) {
+	if r.below == 0 {
+		r.from = offset
+	}
+	r.from, r.below = min(r.from, offset), max(r.below, offset+1)
+}
+
+func (r offsetRange) meets(from, below uint64) bool { return r.from < below && from < r.below }
+
+func (c *checkedRange) note(offset uint64, id galgo.MessageID, key []byte) {
+	switch {
+	case !record.MayHideKey(id):
+	case key == nil:
+		c.hidden.add(offset)
+	default:
+		c.shown.add(offset)
+	}
+}
+
+// JobKeys is what a search has found out about the keys of some jobs.
+type JobKeys struct {
+	// Offset is that of a Misplaced job, or else how far the search has come.
+	Offset           uint64
+	Misplaced, Ended bool
+	// Hidden means that a job has no key, and may be from one of Iggy's SDKs. HiddenAt is the last such job.
+	Hidden   bool
+	HiddenAt uint64
+	// Shown means that a job has a key, although its sender cannot be told from those SDKs either.
+	Shown bool
+}
+
+// FindMisplaced continues the search for a job whose key has another partition under a hash. It checks no permission.
+func (f *Fetcher) FindMisplaced(ctx context.Context, t *metadata.Topic, hash galgo.KeyHash, jobs Jobs) (found JobKeys) {
 	p, end := jobs.Partition, cmp.Or(jobs.Below, noEnd)
 	at := jobPlacement{placement{p.Group, p.PurgeGeneration, t.Partitions, hash}, jobs.Epoch}
 	checked := f.service.jobKeys.Get(at)
 	if jobs.From < checked.from || jobs.From > checked.below {
-		checked = checkedRange{jobs.From, jobs.From}
+		checked = checkedRange{from: jobs.From, below: jobs.From}
 	}
-	c := keyChecker{KeyCheck: KeyCheck{Partitions: t.Partitions, KeyHash: hash}, fetcher: f, topic: t, left: keyCheckBytes}
-	checked.below, ended = c.read(ctx, p, checked.below, end, func([]byte, bool) {})
+	c := keyChecker{KeyCheck: KeyCheck{Partitions: t.Partitions, KeyHash: hash}, fetcher: f, topic: t, left: keyCheckBytes, jobs: &checked}
+	checked.below, found.Ended = c.read(ctx, p, checked.below, end, func([]byte, bool) {})
 	f.service.jobKeys.Set(at, checked)
-	return checked.below, c.Mixed && checked.below < end, ended
+	found.Offset, found.Misplaced = checked.below, c.Mixed && checked.below < end
+	found.Hidden, found.HiddenAt, found.Shown = checked.hidden.meets(jobs.From, end), checked.hidden.below-1, checked.shown.meets(jobs.From, end)
+	return found
 }

@@ -14,8 +14,8 @@ type KeyHashes uint8
 const (
 	// AllKeyHashes are those that galgo can compute.
 	AllKeyHashes KeyHashes = 1<<galgo.KeyHashCustom - 1
-	// HiddenKeys is no hash. It says that the producers hash keys which they do not send, so that ordered queues must take
-	// all messages of a partition for those of one key.
+	// HiddenKeys is no hash. It says that some producers hash keys which they do not send, so that ordered queues must take
+	// a message without a key for one that may have any.
 	HiddenKeys KeyHashes = 1 << 7
 )
 
@@ -37,6 +37,11 @@ func (s KeyHashes) Fitting(key []byte, partition, count uint32) KeyHashes {
 		}
 	}
 	return s
+}
+
+// WithHiddenKeys returns what is left of the set by a message whose key one of Iggy's SDKs may have hashed and not sent.
+func (s KeyHashes) WithHiddenKeys() KeyHashes {
+	return s&OnlyKeyHash(galgo.KeyHashIggy) | HiddenKeys
 }
 
 // Choose returns a hash of the set. That is the preferred one if the set has it, or is empty.

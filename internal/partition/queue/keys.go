@@ -2,12 +2,14 @@ package queue
 
 import (
 	"container/heap"
+	"math"
+
 	"github.com/zeebo/xxh3"
 )
 
 // An ordered queue lets one message of each key be in progress. The key is then busy, and its other messages are Waiting once a
 // take has come by them. When the key is free again, the lowest of those becomes Ready. So between ops, each key that has a
-// Waiting message is busy. docs/internals/queues.md has the whole design.
+// Waiting message is busy, or waits because of AnyKey. docs/internals/queues.md has the whole design.
 
 // Order says whether the messages of a key run one after the other. Its numbers are stored.
 type Order uint8
@@ -32,6 +34,10 @@ func HashKey(key []byte) uint64 {
 	return max(xxh3.Hash(key), 1)
 }
 
+// AnyKey is Run.Key for a message whose producer may have hashed a key and not sent it. Such a message could share its key with
+// any other, so it is in progress only while no other with a key is. Scans have it from feature level 7 on.
+const AnyKey = math.MaxUint64
+
 // occupies reports whether a message in a state makes its key busy.
 func (o Order) occupies(s State) bool {
 	return s == Ready || s == Leased || s == Retrying || s == Dead && o == DeadStop
@@ -40,7 +46,8 @@ func (o Order) occupies(s State) bool {
 // keyIndex finds the messages of a key. It follows from the runs, so it is not stored, and nothing may depend on its layout.
 // Each fact has a map of its own, because millions of keys may have only the first.
 type keyIndex struct {
-	busy map[uint64]uint64 // messages
+	busy    map[uint64]uint64 // messages
+	busySum uint64
 	// unstarted has the end of a key's Ready message if that has had no attempt.
 	unstarted map[uint64]uint64
 	// waiting may have offsets that have left that state since, so that a removal needs no search.
@@ -93,6 +100,28 @@ func (q *queue) isOrdered(r Run) bool { return r.Key != 0 && q.order != Unordere
 
 func (q *queue) isBusy(key uint64) bool { return q.keys.busy[key] > 0 }
 
+// isExcluded reports whether a key must wait because of AnyKey. While no key is busy, the lowest waiting message decides.
+func (q *queue) isExcluded(key uint64) bool {
+	waiting := &q.sets[Waiting]
+	switch {
+	case q.keys.busySum == 0:
+		return waiting.runs > 0 && (key == AnyKey) != (waiting.pages[0].first.Key == AnyKey)
+	case key == AnyKey:
+		return q.keys.busySum > q.keys.busy[AnyKey]
+	}
+	return q.isBusy(AnyKey)
+}
+
+// isBacklogHeld reports whether the first message of the backlog must wait because of AnyKey. It is not set aside then, because
+// all later ones with a key would have to follow it.
+func (q *queue) isBacklogHeld() bool {
+	if q.sets[Backlog].runs == 0 {
+		return false
+	}
+	first := q.sets[Backlog].pages[0].first
+	return q.isOrdered(first) && (q.isExcluded(first.Key) || first.Key != AnyKey && q.keys.waiting[AnyKey] != nil)
+}
+
 func (q *queue) enterKey(r Run) {
 	if !q.isOrdered(r) || r.State != Waiting && !q.order.occupies(r.State) {
 		return
@@ -102,6 +131,7 @@ func (q *queue) enterKey(r Run) {
 		return
 	}
 	setKey(&q.keys.busy, r.Key, q.keys.busy[r.Key]+r.Len())
+	q.keys.busySum += r.Len()
 	if r.State == Ready && r.Attempts == 0 {
 		setKey(&q.keys.unstarted, r.Key, r.To)
 	}
@@ -127,6 +157,7 @@ func (q *queue) leaveKey(r Run) {
 	if r.State == Ready {
 		deleteKey(&q.keys.unstarted, r.Key)
 	}
+	q.keys.busySum -= r.Len()
 	q.keys.busy[r.Key] -= r.Len() // advanceKeys removes the entry, unless the key gets busy again first.
 	if !q.isBusy(r.Key) {
 		q.keys.freed = append(q.keys.freed, r.Key)
@@ -170,14 +201,19 @@ func (q *queue) setOrder(order Order) {
 	}
 }
 
-// advanceKeys makes the next message of each free key Ready, as of a time in ms.
+// advanceKeys makes the next message of each free key Ready, as of a time in ms. An excluded key stays among the freed ones.
 func (q *queue) advanceKeys(now uint64) {
+	var excluded []uint64
 	for _, key := range q.keys.freed {
 		if q.isBusy(key) {
 			continue
 		}
 		line := q.keys.waiting[key]
 		next, ok := q.nextWaiting(&line)
+		if ok && q.isExcluded(key) {
+			heap.Push(&line, span{next.From, next.To})
+			ok, excluded = false, append(excluded, key)
+		}
 		if line == nil {
 			deleteKey(&q.keys.waiting, key)
 		} else {
@@ -191,7 +227,7 @@ func (q *queue) advanceKeys(now uint64) {
 		next.State, next.Time = Ready, now/1000*1000
 		q.insert(next)
 	}
-	q.keys.freed = nil
+	q.keys.freed = excluded
 }
 
 // nextWaiting takes the lowest message of a line.
@@ -215,7 +251,7 @@ func (q *queue) nextWaiting(line *spans) (next Run, ok bool) {
 
 // takeByKey goes through the backlog of an ordered queue, and sets aside the messages of busy keys.
 func (c *change) takeByKey(chosen *selection, s *Step) {
-	for backlog := &c.sets[Backlog]; backlog.runs > 0 && chosen.count < chosen.limit && c.setAside < setAsideMax; {
+	for backlog := &c.sets[Backlog]; backlog.runs > 0 && chosen.count < chosen.limit && c.setAside < setAsideMax && !c.isBacklogHeld(); {
 		r := backlog.pages[0].first
 		if c.isBusy(r.Key) {
 			c.move(r, Run{State: Waiting})

@@ -3,6 +3,7 @@ package queue
 import (
 	"bytes"
 	"encoding/hex"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -10,7 +11,7 @@ import (
 	"galgo/internal/testutil/testenv"
 )
 
-// newOrdered returns a queue with a message for each letter, which is its key. A dot has none.
+// newOrdered returns a queue with a message for each letter, which is its key. A dot has none, and a question mark AnyKey.
 func newOrdered(t testing.TB, order Order, keys string) *primary {
 	p := newPrimary(t, 0)
 	p.rules.Order = order
@@ -22,7 +23,11 @@ func (p *primary) sendKeys(keys string) {
 	var runs []Run
 	for i, key := range []byte(keys) {
 		r := Run{From: p.status.Next + uint64(i), To: p.status.Next + uint64(i) + 1}
-		if key != '.' {
+		switch key {
+		case '.':
+		case '?':
+			r.Key = AnyKey
+		default:
 			r.Key = HashKey([]byte{key})
 		}
 		runs = AppendRun(runs, r)
@@ -48,6 +53,32 @@ func TestEachKeyHasOneMessageInProgress(t *testing.T) {
 		t.Error("the next message of the key wakes no worker")
 	}
 	p.expect(take(2, 9), "1-2#1")
+}
+
+func TestAMessageWithAHiddenKeyRunsAlone(t *testing.T) {
+	p := newOrdered(t, DeadPass, "aba??.ab")
+	p.expect(take(1, 9), "0-2#1")
+	p.do(p.ack(Accept, 1, 0, 2))
+	p.expect(take(1, 9), "2-3#1")
+	if p.status.Available > 0 {
+		t.Errorf("%d messages are said to be available, so idle workers would cause ops", p.status.Available)
+	}
+	p.do(p.ack(Accept, 1, 2, 3))
+	if !p.woke {
+		t.Error("the message with the hidden key wakes no worker")
+	}
+	p.expect(take(1, 9), "3-4#1 5-6#1")
+	p.do(p.ack(Reject, 1, 3, 4))
+	p.expect(take(1, 9), "4-5#1")
+	p.do(p.ack(Accept, 1, 4, 6))
+	p.expect(take(1, 1), "6-7#1")
+
+	p.changes(Revive, 3, 1) // It waits for the running job, and goes before the next.
+	p.expect(take(1, 9), "")
+	p.do(p.ack(Accept, 1, 6, 7))
+	p.expect(take(1, 9), "3-4#1")
+	p.do(p.ack(Accept, 1, 3, 4))
+	p.expect(take(1, 9), "7-8#1")
 }
 
 func TestARetryHoldsBackOnlyItsKey(t *testing.T) {
@@ -180,6 +211,11 @@ func hasOffset(runs []Run, offset uint64) bool {
 
 // The index of keys is not stored, so a replica that loads a checkpoint, or restores a backup, must come to the same.
 func TestOrderOutlastsCheckpointsAndRestores(t *testing.T) {
+	playOrder(t, "abcde")
+	playOrder(t, "aabbcc?")
+}
+
+func playOrder(t *testing.T, letters string) {
 	rng := rand.New(rand.NewPCG(testenv.Seed(), 3))
 	a, b := newOrdered(t, DeadPass, ""), newOrdered(t, DeadPass, "")
 	keys := ""
@@ -193,7 +229,7 @@ func TestOrderOutlastsCheckpointsAndRestores(t *testing.T) {
 		if rng.IntN(300) == 0 {
 			s.Action = Seek
 		}
-		keys += string(rune('a' + rng.IntN(5)))
+		keys += string(letters[rng.IntN(len(letters))])
 		for _, p := range []*primary{a, b} {
 			p.rules.Order, p.rules.Backoff = order, []uint64{0, 500}
 			p.idle(elapsed)
@@ -233,6 +269,18 @@ func (p *primary) checkOrder() {
 			waiting[r.Key] = true
 		}
 	}
+	hidden := running[AnyKey] > 0 || dead[AnyKey]
+	shown := false
+	for key := range running {
+		shown = shown || key != AnyKey
+	}
+	if shown && running[AnyKey] > 0 {
+		p.Fatalf("a message with a hidden key does not run alone: %+v", slices.Collect(p.Runs(0, 0, End)))
+	}
+	for key, stops := range dead {
+		shown = shown || stops && key != AnyKey
+	}
+	maps.DeleteFunc(waiting, func(key uint64, _ bool) bool { return key == AnyKey && shown || key != AnyKey && hidden })
 	for key, n := range running {
 		if n > 1 {
 			p.Fatalf("a key has %d messages in progress: %+v", n, slices.Collect(p.Runs(0, 0, End)))

@@ -139,7 +139,7 @@ func (q *queue) leasesLeft(op *Op) uint64 {
 
 func (q *queue) available(op *Op) uint64 {
 	n := q.sets[Ready].messages
-	if !q.mustShrink(op) {
+	if !q.mustShrink(op) && !q.isBacklogHeld() {
 		n += q.sets[Backlog].messages
 	}
 	return min(n, q.leasesLeft(op))

@@ -17,7 +17,6 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/message/batch"
-	"galgo/internal/message/codec"
 	"galgo/internal/message/messageline"
 	"galgo/internal/message/record"
 	"galgo/internal/protocol/httpapi"
@@ -45,7 +44,7 @@ type outgoing struct {
 }
 
 func randomID() galgo.MessageID {
-	return codec.Uint128{High: rand.Uint64(), Low: rand.Uint64()}.Bytes()
+	return record.OwnID(rand.Uint64(), rand.Uint64())
 }
 
 func (s *sending) add(m outgoing) error {

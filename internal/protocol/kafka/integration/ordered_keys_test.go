@@ -405,13 +405,14 @@ func TestABacklogThatMayHideItsKeysRunsOneJobAtATime(t *testing.T) {
 	t.Parallel()
 	k, ctx := newKeyedTopic(t), t.Context()
 	unkeyed := func(partition uint32) {
-		_, err := k.own.SendMessages(ctx, kafkaStream, topicT, galgo.ToPartition(partition), []galgo.Message{{Payload: []byte("1")}, {Payload: []byte("2")}})
+		_, err := k.own.SendMessages(ctx, kafkaStream, topicT, galgo.ToPartition(partition), []galgo.Message{{ID: sdkID, Payload: []byte("1")}, {ID: sdkID, Payload: []byte("2")}})
 		k.ok(err)
 	}
 	unkeyed(0)
 	k.ok(k.producer.ProduceSync(ctx, &kgo.Record{Value: []byte("1"), Partition: 1}, &kgo.Record{Value: []byte("2"), Partition: 1}).FirstErr())
+	_, err := k.own.SendMessages(ctx, kafkaStream, topicT, galgo.ToPartition(2), []galgo.Message{{Payload: []byte("1")}, {Payload: []byte("2")}})
+	k.ok(err)
 	k.ordered()
-	unkeyed(2)
 	var running [keyedPartitions]int
 	k.until("the jobs that may run do", func() bool {
 		got, err := k.queue().Receive(ctx, client.ReceiveOptions{Max: 10})
