@@ -137,7 +137,8 @@ func (p *cursor) explainRefusal(ctx context.Context) error {
 	case found:
 		return p.lost(stored.Stored+1, l.First-min(l.First, stored.Stored+1))
 	case l.Purged() > 0 && !p.watch.hasFollowed:
-		return &LostError{TopicPartition: p.name(), Count: l.Purged(), Purged: true}
+		p.watch.lostBelow = l.First
+		return &LostError{TopicPartition: p.name(), Count: l.Lost, Purged: true}
 	case l.Purged() > 0 && l.First == l.Aborted:
 		return nil
 	}

@@ -60,7 +60,7 @@ func (b *Broker) CheckHolds(ctx context.Context, l *problem.List) {
 	}
 }
 
-// CheckLosses reports the consumers that this node has lately told of a loss.
+// CheckLosses reports the consumers that have lately met a loss at this node.
 func (b *Broker) CheckLosses(l *problem.List) {
 	view := b.backend.View()
 	for _, loss := range b.groups.RecentLosses() {
@@ -70,7 +70,7 @@ func (b *Broker) CheckLosses(l *problem.List) {
 		}
 		t, _ := view.TopicOf(p)
 		stream, _ := view.Stream(galgo.NumericID(p.Stream))
-		added := l.Add(problem.ConsumerLost, "", "%s %q has found in the last 24 hours that messages of topic %q were deleted before it read them",
+		added := l.Add(problem.ConsumerLost, "", "%s %q has gone on in the last 24 hours after messages of topic %q were deleted before it read them",
 			loss.Kind, loss.Consumer, Entry{Stream: stream, Topic: t}.FullName())
 		added.Examples, added.Private = []uint64{p.Group}, true
 	}

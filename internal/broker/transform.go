@@ -49,13 +49,7 @@ func (q *Query) Transform(r adminapi.TransformRequest) (adminapi.TransformResult
 			return adminapi.TransformResult{}, err
 		}
 	}
-	position, err := t.position()
-	stats := t.StatsOf(t.source)
-	result := adminapi.TransformResult{TransformPosition: position, First: stats.IntactFrom(stats.AfterRemains())}
-	if position.Offset == 0 {
-		result.Purged = t.conn.consumer.PurgedOf(t.view, r.Group, t.source)
-	}
-	return result, err
+	return t.result()
 }
 
 func (t *transformation) findSource() error {
@@ -82,15 +76,24 @@ func (t *transformation) findSource() error {
 	return nil
 }
 
-// position reads the newest metadata of this node.
-func (t *transformation) position() (adminapi.TransformPosition, error) {
+// result reads the newest metadata of this node.
+func (t *transformation) result() (r adminapi.TransformResult, _ error) {
 	view := t.conn.View()
 	p, ok := view.PartitionOf(t.source.Group)
 	if !ok {
-		return adminapi.TransformPosition{}, &galgo.Error{Code: galgo.CodeTransientNotAccepted}
+		return r, &galgo.Error{Code: galgo.CodeTransientNotAccepted}
 	}
 	o, _, code := t.conn.consumer.Committed(t.ctx, view, t.request.Group, p)
-	return adminapi.TransformPosition{Incarnation: p.Incarnation(), Offset: uint64(max(o.Next, 0))}, transformError(code)
+	stats := t.StatsOf(p)
+	r.Incarnation, r.Offset, r.First = p.Incarnation(), uint64(max(o.Next, 0)), stats.IntactFrom(stats.AfterRemains())
+	switch {
+	case r.Offset > 0 || p.PurgeGeneration == 0:
+	case stats.Generation != p.PurgeGeneration: // The partition has yet to say what the purge has deleted.
+		code = galgo.CodeTransientNotAccepted
+	default:
+		r.Purged = t.conn.consumer.PurgedOf(view, t.request.Group, p)
+	}
+	return r, transformError(code)
 }
 
 func transformError(code galgo.Code) error {
@@ -159,7 +162,8 @@ func (t *transformation) commit() error {
 	if !b.backend.Current() { // The position must be at least as new as the init.
 		return &galgo.Error{Code: galgo.CodeTransientNotAccepted}
 	}
-	if at, err := t.position(); err != nil || at != t.request.From.TransformPosition || at.Incarnation != t.source.Incarnation() {
+	at, err := t.result()
+	if err != nil || at.TransformPosition != t.request.From.TransformPosition || at.Incarnation != t.source.Incarnation() {
 		return err
 	}
 	if err := t.checkSchemas(batches); err != nil { // only now, because the retry of a committed request must succeed

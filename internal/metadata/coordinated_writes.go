@@ -276,6 +276,7 @@ func (e *subscriptionEdit) commit(c Commit, by schema.Actor) CommitResult {
 	case len(g.Members) > 0:
 		return CommitGroupOccupied
 	}
+	e.s.leavePurged(g, p)
 	switch k := e.of(g); {
 	case k.Origin == OriginExisting:
 		return CommitNotAdopted
@@ -364,6 +365,7 @@ func (s *state) commitAsMember(c *MemberCommit) galgo.Code {
 	case g.Generation != c.Generation: // another member may have had the partition meanwhile
 		return GroupOutdated
 	}
+	s.leavePurged(g, p)
 	if o, ok := g.Subscription.Offset(p.ID); ok && c.Monotone && o.Next >= c.Next {
 		return galgo.CodeOK
 	}

@@ -223,6 +223,18 @@ func (s *state) startAtCommits(t *Topic) {
 	}
 }
 
+// leavePurged forgets where a purge has rewound a commit from, because the group commits again. A later commit of offset 0 is a seek.
+func (s *state) leavePurged(g *ConsumerGroup, p *Partition) {
+	if p.PurgeGeneration == 0 || !g.KeepsOffsets() {
+		return
+	}
+	list, _ := cow.Get(s.groups.starts.lists, g.key())
+	start, listed := findStart(list, p)
+	if listed && start.Generation() < p.PurgeGeneration {
+		s.groups.starts.put(g.key(), slices.DeleteFunc(slices.Clone(list), func(other Start) bool { return other == start }))
+	}
+}
+
 // changeStarts lists what change returns for each partition, and so forgets the deleted ones.
 func (s *state) changeStarts(t *Topic, g *ConsumerGroup, change func(p *Partition, start Start, listed bool) (Start, bool)) {
 	old, _ := cow.Get(s.groups.starts.lists, g.key())

@@ -76,12 +76,12 @@ func (m *Machine) missed(kind galgo.ConsumerKind, key uint32) Missed {
 
 // notePurge precedes the deletion of the messages and offsets.
 func (m *Machine) notePurge(p Purge) {
-	if m.NextOffset() == 0 {
+	purged := PurgedLog{m.Generation(), m.Transactions.aborted.SkipBack(m.NextOffset())}
+	if purged.End == 0 {
 		return
 	}
-	purged := PurgedLog{m.Generation(), m.Transactions.aborted.SkipBack(m.NextOffset())}
 	m.stats.purged.Store(&purged)
-	if p.Recorded && purged.End > 0 {
+	if p.Recorded {
 		m.purges.add(purged, m.consumers.sorted)
 	}
 }

@@ -41,6 +41,9 @@ func (c *Consumer) Committed(ctx context.Context, view *metadata.View, name stri
 		}
 	}
 	o, found := g.Subscription.Offset(p.ID)
+	if found && o.Next == 0 && Stored(view, name).Members > 0 && c.PurgedOf(view, name, p) > 0 { // Kafka's protocol cannot tell the member.
+		c.recent.note(RecentLoss{Partition: p, Kind: galgo.ConsumerGroup, Consumer: name, At: c.cfg.Clock.Now()})
+	}
 	return o, found, galgo.CodeOK
 }
 

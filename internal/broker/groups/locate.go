@@ -106,7 +106,19 @@ func (f *fetching) locateTarget(ctx context.Context, i int) (l Location, code ga
 	} else if !stored.Found && code == galgo.CodeOK && (g == nil || g.Owns(f.who.Member, p.ID)) {
 		l.Lost = f.c.missedBefore(f.view, g, p, stored.Missed, l.First, l.First-l.Aborted)
 	}
+	if !stored.Found && g != nil && hasCommitAtStart(g, p) { // Without a commit the reader may be the first, and begin at the end.
+		l.Commit = l.First - min(l.First, l.Lost)
+	}
 	return l, code
+}
+
+// hasCommitAtStart reports whether the metadata has the commit 0, which a stored offset cannot express.
+func hasCommitAtStart(g *metadata.ConsumerGroup, p *metadata.Partition) bool {
+	if !g.KeepsOffsets() {
+		return false
+	}
+	o, found := g.Subscription.Offset(p.ID)
+	return found && o.Next == 0
 }
 
 // purgedFrom counts the messages that an earlier incarnation had from an offset on. A replica remembers only its last purge

@@ -25,13 +25,14 @@ type reportedLoss struct {
 	generation uint64
 	from       int64 // below 0 after a purge
 	reported   bool
-	to         uint64 // where the poll after the report has gone on; 0 until then
+	hasGoneOn  bool
+	to         uint64 // where the poll after the report has gone on
 }
 
 // covers reports whether a poll needs no other report. The one after a report never does, however much more is gone by then,
 // or a partition that deletes without a pause would never let it pass.
 func (r reportedLoss) covers(generation uint64, from int64, to uint64) bool {
-	return r.reported && r.generation == generation && r.from == from && (r.to == 0 || r.to == to)
+	return r.reported && r.generation == generation && r.from == from && (!r.hasGoneOn || r.to == to)
 }
 
 // reportLoss returns CodeInvalidOffset if a poll from the stored offset has passed over deleted messages.
@@ -50,7 +51,7 @@ func (c *Consumer) reportLoss(ctx context.Context, view *metadata.View, user sch
 	reader := lossReader{polledOffset{p.Group, consumer.Kind, source.key}, user}
 	loss := reportedLoss{generation: polled.Generation, from: int64(polled.First - count), reported: true}
 	if c.losses.Get(reader).covers(loss.generation, loss.from, polled.First) {
-		loss.to = polled.First
+		loss.hasGoneOn, loss.to = true, polled.First
 		c.losses.Set(reader, loss)
 		return galgo.CodeOK
 	}

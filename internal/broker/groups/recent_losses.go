@@ -12,7 +12,7 @@ import (
 // recentLossesMax limits the consumers that a node names to its operator.
 const recentLossesMax = 10
 
-// RecentLoss is the last report of a loss to a consumer of a topic.
+// RecentLoss is the last time that a consumer of a topic has passed over lost messages.
 type RecentLoss struct {
 	Partition *metadata.Partition // as it was then
 	Kind      galgo.ConsumerKind
@@ -20,7 +20,8 @@ type RecentLoss struct {
 	At        time.Time
 }
 
-// recentLosses is for the operator, because the loops of Iggy's SDKs log the error of a poll at most, and go on.
+// recentLosses is for the operator, because the loops of Iggy's SDKs log the error of a poll at most, and go on, and Kafka's
+// groups are not told of a purge.
 type recentLosses struct {
 	mu   sync.Mutex
 	list []RecentLoss // oldest first
@@ -35,7 +36,7 @@ func (r *recentLosses) note(l RecentLoss) {
 	r.list = append(r.list[max(len(r.list)+1-recentLossesMax, 0):], l)
 }
 
-// RecentLosses returns the last losses that this node has reported to polls from a stored offset, oldest first.
+// RecentLosses returns the last losses of consumers at this node, oldest first.
 func (s *Service) RecentLosses() []RecentLoss {
 	s.recent.mu.Lock()
 	defer s.recent.mu.Unlock()

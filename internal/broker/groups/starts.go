@@ -79,6 +79,20 @@ func (c *Consumer) restart(id uint64, group uint32, done func()) {
 	c.moveStart(g, p, first, done)
 }
 
+// leavePurged moves a start that is in a purged incarnation to the beginning of the present one. A group needs that when its first
+// commit since the purge is reverted: the partition has forgotten by then how far it had read, and it would be told of all.
+func (c *Consumer) leavePurged(id uint64, group uint32) {
+	view := c.cfg.Backend.View()
+	g, p := groupAt(view, id, group)
+	if g == nil {
+		return
+	}
+	start, isKept := view.StartOf(g, p)
+	if isKept && start.Generation() < p.PurgeGeneration {
+		c.moveStart(g, p, 0, func() {})
+	}
+}
+
 // moveStart ignores a failure, which costs no more than a report.
 func (c *Consumer) moveStart(g *metadata.ConsumerGroup, p *metadata.Partition, offset uint64, done func()) {
 	change := metadata.StartChange{Partition: p.Group, Group: g.ID, Start: metadata.Start{Incarnation: p.Incarnation(), Offset: offset}}

@@ -365,6 +365,18 @@ func TestGroupMembersEndWithAPurge(t *testing.T) {
 	c.is([]any{c.offsets(), c.join("consumer", time.Minute).Generation}, fmt.Sprintf("[[0:%d] 2]", epochOffset))
 }
 
+func TestTheStatusNamesAGroupThatGoesOnAfterAPurgeOfUnreadRecords(t *testing.T) {
+	t.Parallel()
+	c := newCrew(t, kafkatest.Start(t))
+	c.code(c.commit(outsider, 0, 1, ""), nil)
+	c.ok(c.own.PurgeTopic(t.Context(), crewStreamID, crewTopicID))
+	c.join("consumer", time.Minute)
+	c.is(c.offsets(), fmt.Sprintf("[0:%d]", epochOffset))
+	c.until("the status names the group", func() bool {
+		return strings.Contains(string(c.Do("GET /v1/overview", "").Body), `group \"crew\" has gone on`)
+	})
+}
+
 // coordinator returns the id of the node that has the group, or -1.
 func (c *crew) coordinator() int32 {
 	return c.conn.Ask(&kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: []string{"crew"}}).(*kmsg.FindCoordinatorResponse).Coordinators[0].NodeID

@@ -55,13 +55,30 @@ func TestAStoppedReaderIsToldOfAPurge(t *testing.T) {
 	l.want("a member's polls", l.pollNext(l.native, member, true, 3), "[lost 0]")
 	_, err := l.native.NewConsumer(client.ConsumerSpec{Consumer: single("go"), Stream: lossStream, Topic: lossTopic}).Next(t.Context())
 	l.want("a Consumer", err, "partition 0 of t: 90 records were purged before they were read")
-	l.await(l.n, "GET /v1/overview", `consumer \"behind\" has found in the last 24 hours that messages of topic \"t\" were deleted`)
+	l.await(l.n, "GET /v1/overview", `consumer \"behind\" has gone on in the last 24 hours after messages of topic \"t\" were deleted`)
+
 
 	l.purge()
 	l.send(0, 1)
 	l.want("a consumer that has read on", l.pollNext(l.native, single("behind"), true, 2), "[0]")
 	l.want("one that has read nothing between the purges", l.pollNext(l.native, single("late"), true, 3), "[lost 0]")
 	l.want("a group that has committed nothing since", l.read(l.native, client.ReaderConfig{Group: "behind"}), "[p0 lost 91 from 0 0]")
+}
+
+func TestALossAfterAPurgeIsReportedToo(t *testing.T) {
+	t.Parallel()
+	l := newLosses(t, kafkatest.Start(t, retainsOften), 1)
+	l.send(0, 100)
+	l.store(single("peeking"), 9)
+	l.store(single("go"), 9)
+	l.purge()
+	l.send(0, 1)
+	l.want("the purge", l.pollNext(l.native, single("peeking"), false, 2), "[lost 0]")
+	l.expire(1)
+	l.send(0, 1)
+	l.want("retention", l.pollNext(l.native, single("peeking"), false, 2), "[lost 1]")
+	_, err := l.native.NewConsumer(client.ConsumerSpec{Consumer: single("go"), Stream: lossStream, Topic: lossTopic}).Next(t.Context())
+	l.want("both at once", err, "partition 0 of t: 91 records were purged before they were read")
 }
 
 func TestAGroupThatCommitsInTheMetadataIsToldOfAPurge(t *testing.T) {
@@ -87,9 +104,11 @@ func TestAGroupThatCommitsInTheMetadataIsToldOfAPurge(t *testing.T) {
 	transform("b", 9)
 	l.purge()
 	l.send(0, 3)
-	l.want("a Reader", l.read(l.native, client.ReaderConfig{Group: "b"}), "[p0 lost 90 from 0 0 1 2]")
+	l.want("a Reader", l.read(l.native, client.ReaderConfig{Group: "b", Start: client.End()}), "[p0 lost 90 from 0 0 1 2]")
 	l.want("Transform", transform("a", 0), "[partition 0 of t: 90 records were purged before they were read]")
 	l.want("Transform again", transform("a", 1), "[]")
+	l.n.Do("POST "+lossPath+"/groups/a/seek", `{"offset":0}`).Want(200)
+	l.want("Transform after a seek", transform("a", 0), "[]")
 	l.want("a new group", transform("c", 0), "[]")
 }
 
