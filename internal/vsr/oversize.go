@@ -44,6 +44,14 @@ func (c *Core) load(e *entry) {
 	}
 }
 
+// awaitsLoad reports whether a repair must not request an op yet. An oversize one would compete with the load for the turn, and
+// then wait behind it in the log, and need a load too. The replica would acknowledge ever more than it has applied, and its
+// primary would see no reason to slow the producers. A view change does not wait, because it holds up the whole group.
+func (c *Core) awaitsLoad(it *item) bool {
+	next := c.log.entry(c.commitOut + 1)
+	return next != nil && next.loading && it.size > c.cfg.OversizeAbove && !c.target.install
+}
+
 // Loads reports whether the core still waits for an op of Ready.Load. A checkpoint may have replaced it.
 func (c *Core) Loads(h *Header) bool {
 	e := c.log.entry(h.Op)

@@ -54,3 +54,33 @@ func TestNoOversizeBodyWaitsInMemory(t *testing.T) {
 		small.Applied(m.Op)
 	}
 }
+
+// Otherwise the backup would acknowledge a whole window more than it has applied, and never catch up with a steady load.
+func TestRepairFetchesNoOversizeOpDuringALoad(t *testing.T) {
+	g := newGroup(3)
+	primary, small := g.cores[0], g.cores[1]
+	small.cfg.OversizeAbove = 1
+	propose(t, primary, "first")
+	propose(t, primary, "missed")
+	sent, _ := g.perform(0, true, func(m Message) bool { return m.Op == 2 })
+	for _, i := range []int{1, 1, 2, 2, 0} {
+		g.perform(i, true, nil)
+	}
+	primary.SendHeartbeat()
+	g.perform(0, true, nil)
+	repairs := func() bool {
+		for range 3 {
+			small.Tick()
+			g.perform(1, true, nil)
+			g.perform(0, true, nil)
+		}
+		return small.log.head == 2
+	}
+	if repairs() || !small.Loads(&sent[0].Prepare.Header) {
+		t.Fatalf("the backup has op %d before it has loaded op 1", small.log.head)
+	}
+	small.Loaded(sent[0].Prepare)
+	if !repairs() {
+		t.Fatal("the repair does not go on after the load")
+	}
+}

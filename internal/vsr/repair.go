@@ -303,6 +303,9 @@ func (c *Core) missing() (refs []Ref) {
 	}
 	for op, bytes := from, 0; op <= last && len(refs) < RefsMax && bytes < requestedBytesMax; op++ {
 		if it := t.at(op); it != nil && it.prepare == nil {
+			if c.awaitsLoad(it) {
+				break
+			}
 			bytes += int(it.size)
 			if op > t.requested {
 				refs = append(refs, Ref{op, it.identity})
