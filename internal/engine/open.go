@@ -120,9 +120,10 @@ type Options struct {
 	SegmentFiles, UnsyncedSegments int
 	// ResumedMax: see data.Config.
 	ResumedMax int
-	// OversizeAbove, unless 0, overrides that of replica.Replication, so that a simulation loads ops. Loaded: see there.
+	// OversizeAbove, unless 0, overrides that of replica.Replication, so that a simulation loads ops. For the others, see there.
 	OversizeAbove uint32
 	Loaded        func()
+	RefusesTurn   func(size uint32) bool
 	// SyncApart: see data.Config.
 	SyncApart int
 	// TrustBodies is that of wal.Options, for the logs of partitions. Tests and the simulator leave it off.
@@ -408,7 +409,8 @@ func (o *Options) replication(r *Replicas) replica.Replication {
 	}
 	return replica.Replication{
 		Peers: peers, IsFounder: func() bool { return r.engine.disk.IsNamed(r.engine.View()) && !r.engine.meta.Unproven() }, RecordTicks: uint64(o.RecordTimeout / Tick),
-		Liveness: r.currentLiveness, Lagging: &r.lagging, Background: r.background, OversizeAbove: cmp.Or(o.OversizeAbove, uint32(oversizeBody(&o.Config))), Loaded: o.Loaded,
+		Liveness: r.currentLiveness, Lagging: &r.lagging, Background: r.background, OversizeAbove: cmp.Or(o.OversizeAbove, uint32(oversizeBody(&o.Config))),
+		Loaded: o.Loaded, RefusesTurn: o.RefusesTurn,
 		Node: o.Node, Founders: int(o.founders()), Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), Refused: o.Refused, RepairLogs: o.inCluster(),
 		Rand:           rand.New(rand.NewPCG(o.Random(), o.Random())),
 		HeartbeatLimit: (2 * time.Duration(o.Timing.Heartbeat()) * Tick).Microseconds(),

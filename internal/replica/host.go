@@ -55,6 +55,8 @@ type Replication struct {
 	OversizeAbove uint32
 	// Loaded, if set, is called when an oversize op has been read again to be applied.
 	Loaded func()
+	// RefusesTurn, if set, lets a simulation deny the memory for an op that is about to be read from the log.
+	RefusesTurn func(size uint32) bool
 }
 
 // IsOversize reports whether a body must not wait in memory.

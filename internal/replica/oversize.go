@@ -15,8 +15,11 @@ import (
 const turnWait = time.Second
 
 // readInTurn is Log.Read that fails with buffer.ErrNoMemory if the op is oversize and cannot be in memory now.
-func readInTurn(log *wal.Log, group vsr.GroupID, op vsr.Op) (vsr.Prepare, error) {
+func (r *Replication) readInTurn(log *wal.Log, group vsr.GroupID, op vsr.Op) (vsr.Prepare, error) {
 	h, err := log.Header(group, op)
+	if err == nil && r.RefusesTurn != nil && r.RefusesTurn(h.Size) {
+		return vsr.Prepare{}, buffer.ErrNoMemory
+	}
 	if err != nil || !buffer.IsOversize(int(h.Size)) {
 		return log.Read(group, op)
 	}
@@ -36,7 +39,7 @@ func (g *Group[R]) load(h vsr.Header) {
 	}
 	var p vsr.Prepare
 	g.host.cfg.Executor.Go(sched.QueueRepair, func() (err error) {
-		p, err = readInTurn(g.log, g.id, h.Op)
+		p, err = g.host.cfg.readInTurn(g.log, g.id, h.Op)
 		return err
 	}, func(err error) {
 		switch {

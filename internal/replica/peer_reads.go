@@ -21,7 +21,7 @@ func (g *Group[R]) read(r vsr.Read) {
 	}
 	var found []*vsr.Prepare
 	g.host.cfg.Executor.Go(sched.QueueRepair, func() (err error) {
-		found, err = readFor(g.log, g.id, r, g.host.cfg.OversizeAbove > 0)
+		found, err = readFor(g.log, g.id, r, &g.host.cfg.Replication)
 		return err
 	}, func(err error) {
 		noTurn := errors.Is(err, buffer.ErrNoMemory)
@@ -44,7 +44,7 @@ func (g *Group[R]) read(r vsr.Read) {
 }
 
 // readFor returns the requested prepare or, if r.Low is set, the headers from r.Low to r.Op.
-func readFor(log *wal.Log, group vsr.GroupID, r vsr.Read, takesTurns bool) ([]*vsr.Prepare, error) {
+func readFor(log *wal.Log, group vsr.GroupID, r vsr.Read, cfg *Replication) ([]*vsr.Prepare, error) {
 	first := log.First(group) // read this before the identities, because the event loop may free ops meanwhile
 	if id, ok := log.Identity(group, r.Op); !ok || id != r.Identity {
 		return nil, nil
@@ -54,8 +54,8 @@ func readFor(log *wal.Log, group vsr.GroupID, r vsr.Read, takesTurns bool) ([]*v
 			return nil, nil // the log keeps only the header of the op before first
 		}
 		read := (*wal.Log).Read
-		if takesTurns {
-			read = readInTurn
+		if cfg.OversizeAbove > 0 {
+			read = cfg.readInTurn
 		}
 		p, err := read(log, group, r.Op)
 		if err != nil || p.Identity != r.Identity {

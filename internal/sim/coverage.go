@@ -47,6 +47,7 @@ type Coverage struct {
 	Traps, Dances, Echoes                                               int // triggers fired; scenarios completed; replayed responses
 	ViewChanges, Repairs, Transfers                                     int
 	Loads                                                               int // oversize ops that were read again after their commit
+	TurnsRefused                                                        int // to oversize ops
 	CaughtUpUnderLoad                                                   int // see transferCheck
 	Cuts                                                                int // log truncations
 	Truncations                                                         int // see vsr.Core.Nacked

@@ -135,7 +135,7 @@ func (l *loop) serve(queue sched.Queue) {
 		return
 	}
 	q.busy = true
-	delay := l.node.jobDelay(queue)
+	delay := l.node.jobDelay(queue) + l.node.w.net.turns.wait(l.node.id, queue)
 	if (queue == sched.QueueSync || queue >= sched.QueueDirectSync) && oneIn(l.node.rngs[nodeDisk], 2) {
 		l.node.after(0, func() { l.performEarly(queue, delay) })
 		return

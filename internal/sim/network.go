@@ -51,12 +51,14 @@ type network struct {
 	tampered    bool // a node is handling a tampered message
 	quiescence  *quiescenceFaults
 	revocations *revocationFaults
+	turns       *turnFaults
 }
 
 func newNetwork(w *world) *network {
 	return &network{
 		w: w, rng: stream(w.seed, partNetwork), calls: stream(w.seed, partCalls), tamperRand: stream(w.seed, partInvalid), cut: map[[2]membership.NodeID]bool{},
 		quiescence: newQuiescenceFaults(w), revocations: &revocationFaults{w: w, rng: stream(w.seed, partQuiescence+3)},
+		turns: &turnFaults{w: w, rng: stream(w.seed, partTurns)},
 	}
 }
 
@@ -142,6 +144,9 @@ func (t *network) arrive(from membership.NodeID, to *node, frame []byte) {
 	m, err := decodeFrame(frame)
 	if err != nil {
 		w.fail("frame", "a frame from node %d cannot be decoded: %v", from, err)
+		return
+	}
+	if m.Prepare != nil && t.turns.refuses(to.id, m.Prepare.Size) {
 		return
 	}
 	if w.trace.on {

@@ -233,7 +233,7 @@ func (n *node) start() {
 			n.loops = append(n.loops, l)
 			return l
 		},
-		OversizeAbove: p.oversizeOn(n.id), Loaded: func() { w.cover.Loads++ },
+		OversizeAbove: p.oversizeOn(n.id), Loaded: func() { w.cover.Loads++ }, RefusesTurn: func(size uint32) bool { return w.net.turns.refuses(n.id, size) },
 		Refused: w.net.refused, Space: n.space, EraseAfter: eraseAfter,
 		Disk: n.admission.disk, MemberID: n.admission.memberID, Peers: n.peers, ChooseNodes: n.chooseNodes, RecordTimeout: 4 * duration(p.electionTimeout()),
 		Observe: func(p *vsr.Prepare) {

@@ -36,7 +36,7 @@ type plan struct {
 	segments   uint64 // the segment size in bytes; 0: the topic's
 	encrypted  int    // number of nodes, from the first on, whose disks are encrypted
 	shuffle    uint64 // seeds the members of each partition and their order; 0: all nodes, by id
-	small      uint64 // a bit for each node with little memory
+	small      smallNodes
 	spread     spreadPlan
 	growth     growthPlan
 
@@ -376,8 +376,8 @@ func (p *plan) String() string {
 	if p.mirrors {
 		on[len(on)-1] += "; mirrors"
 	}
-	if p.small != 0 {
-		on[len(on)-1] += fmt.Sprintf("; small nodes %b", p.small)
+	if p.small.nodes != 0 {
+		on[len(on)-1] += fmt.Sprintf("; small nodes %b, with oversize above %d bytes", p.small.nodes, p.small.above)
 	}
 	if p.tiered {
 		on[len(on)-1] += "; tier"
