@@ -32,6 +32,9 @@ func (r receiver) HasClosed() bool { return socket.BacklogOf(r.conn()).Closed }
 // drain waits until the flushed messages of a poll are sent. It closes a connection that stalls, because the deadline of an
 // HTTP/2 stream does not reach the socket.
 func (r receiver) drain() error {
+	if r.request.endDelivery() {
+		return net.ErrClosed
+	}
 	conn, held := r.conn(), int64(r.request.messages.Bytes)
 	backlog := socket.BacklogOf(conn)
 	if !backlog.IsBehind() {
@@ -43,8 +46,14 @@ func (r receiver) drain() error {
 	transfer := r.request.Conn.NewResponseTransfer(abort)
 	transfer.Begin(held, backlog.Unsent/2) // The kernel tells of progress when about that much has left.
 	defer transfer.End(held)
-	return socket.Drain(conn, func(bytes int) {
+	delivery := r.request.Conn.Deliver(int(held), abort)
+	err := socket.Drain(conn, func(bytes int) {
 		stall.Reset(StallTime)
 		transfer.Moved(bytes)
+		delivery.Moved()
 	})
+	if delivery.End() {
+		return net.ErrClosed
+	}
+	return err
 }

@@ -9,6 +9,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/fetch"
+	"galgo/internal/broker/limits"
 )
 
 // Request is what a route gets. It belongs to the goroutine of the route, until the route returns.
@@ -37,6 +38,7 @@ type Request struct {
 	whyFull    string // see broker.Conn.WhyFull; of the last try of a send
 	query      *broker.Query
 	messages   *fetch.Messages
+	delivery   *limits.Delivery
 }
 
 // Identifier parses a path wildcard: digits are an id, anything else is a name.
@@ -106,6 +108,7 @@ func (r *Request) Query() (*broker.Query, error) {
 // ReleaseMemory returns the request's reservations to the memory budget: those of the last query, the last polled
 // messages and the body. A request must hold no reservation while it waits for more, or two requests could deadlock.
 func (r *Request) ReleaseMemory() {
+	r.endDelivery()
 	if r.query != nil {
 		r.query.Done()
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/sys/buffer"
 )
 
 // writePiece is how many bytes of a response a client must read per StallTime. A response holds
@@ -41,14 +40,13 @@ func (r *Request) Write(b []byte) (written int, err error) {
 		return len(b), nil
 	}
 	defer r.writeUntil(time.Time{})
-	piece, limit := writePiece, StallTime
-	if buffer.IsOversize(len(b)) { // It has a turn, for which replication may wait. So it must be read at 1 MiB/s.
-		piece, limit = len(b), StallTime+time.Duration(len(b)>>20)*time.Second
+	if r.messages == nil { // Otherwise the delivery lasts as long as the messages, which may be written in many parts.
+		defer r.endDelivery()
 	}
 	for written < len(b) && err == nil {
-		r.writeUntil(time.Now().Add(limit))
+		r.writeUntil(time.Now().Add(StallTime))
 		var n int
-		n, err = r.transmit(b[written:min(len(b), written+piece)], len(b))
+		n, err = r.transmit(b[written:min(len(b), written+writePiece)], len(b))
 		written += n
 	}
 	return written, err

@@ -95,24 +95,27 @@ func TestSlowClientsAreEnded(t *testing.T) {
 }
 
 // Replication may wait for the turn of such a response.
-func TestOversizeResponseMustBeReadFast(t *testing.T) {
-	buffer.SetOversize(writePiece)
+func TestOversizeResponseGivesWay(t *testing.T) {
 	defer buffer.SetOversize(0)
 	inRig(t, func(r *rig) {
+		buffer.SetOversize(writePiece)
 		ended := make(chan error, 1)
 		r.Handle(Route{Pattern: "GET /long", Serve: func(r *Request) error {
-			err := r.Bytes(200, "text/plain", make([]byte, 4*writePiece))
+			err := r.Bytes(200, "text/plain", buffer.Grow(nil, 4*writePiece)[:4*writePiece])
 			ended <- err
 			return err
 		}})
 		conn := r.pipes.dial()
 		defer conn.Close()
 		conn.Write([]byte("GET /long HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer " + r.token + "\r\n\r\n"))
-		for len(ended) == 0 {
+		for range 10 {
 			io.CopyN(io.Discard, conn, writePiece/4)
 			time.Sleep(StallTime / 6)
 		}
-		if <-ended == nil {
+		if len(ended) > 0 {
+			t.Fatalf("a slow client that delays nobody loses its response: %v", <-ended)
+		}
+		if buffer.Admit(buffer.Follow, 4*writePiece, time.Second) == nil || <-ended == nil {
 			t.Error("a client keeps the turn for as long as it reads a little")
 		}
 	})

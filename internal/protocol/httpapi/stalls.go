@@ -34,7 +34,11 @@ func (r *Request) transmit(b []byte, size int) (written int, err error) {
 	if held <= shortBody {
 		return r.w.Write(b)
 	}
-	transfer := r.Conn.NewResponseTransfer(func() { r.writeUntil(time.Now()) })
+	abort := func() { r.writeUntil(time.Now()) }
+	if r.delivery == nil {
+		r.delivery = r.Conn.Deliver(int(held), abort)
+	}
+	transfer := r.Conn.NewResponseTransfer(abort)
 	transfer.Begin(held, limits.WritePiece)
 	defer transfer.End(held)
 	for piece := range slices.Chunk(b, limits.WritePiece) {
@@ -44,6 +48,13 @@ func (r *Request) transmit(b []byte, size int) (written int, err error) {
 			return written, err
 		}
 		transfer.Moved(n)
+		r.delivery.Moved()
 	}
 	return written, nil
+}
+
+// endDelivery reports whether the response was aborted for the turn of an oversize batch.
+func (r *Request) endDelivery() (aborted bool) {
+	aborted, r.delivery = r.delivery.End(), nil
+	return aborted
 }

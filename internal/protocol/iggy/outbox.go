@@ -24,7 +24,8 @@ type outbox struct {
 	timeout  time.Duration
 	fail     context.CancelFunc // ends the connection
 	transfer *limits.Transfer   // of all that is queued
-	changed  func()             // called after queued bytes are written
+	deliver  func(bytes int) *limits.Delivery
+	changed  func() // called after queued bytes are written
 
 	wake chan struct{} // holds a token when the writer has work
 	// concurrent is set if many long responses can queue up behind the write of a short one.
@@ -50,6 +51,8 @@ type frameBatch struct {
 	pieces   []piece
 	releases []func()
 	bytes    int
+	longest  int              // of the frames
+	delivery *limits.Delivery // of that frame, which also waits for the frames before it
 }
 
 // piece is arena[from:to], or outside if that is not nil.
@@ -93,6 +96,10 @@ func (o *outbox) enqueue(head, body []byte, tail [][]byte, release func(), gate 
 	o.pending.pieces[len(o.pending.pieces)-1].gate = gate
 	if release != nil {
 		o.pending.releases = append(o.pending.releases, release)
+	}
+	o.pending.longest = max(o.pending.longest, o.pending.bytes-before)
+	if o.pending.delivery == nil {
+		o.pending.delivery = o.deliver(o.pending.longest)
 	}
 	o.queue(o.pending.bytes - before)
 	o.mu.Unlock()
@@ -196,7 +203,7 @@ func (o *outbox) write(b *frameBatch) error {
 			p.outside = b.arena[p.from:p.to]
 		}
 		if o.vector = append(o.vector, p.outside); p.gate != nil {
-			if err := o.writeUpTo(p.gate, b.bytes); err != nil {
+			if err := o.writeUpTo(p.gate, b); err != nil {
 				return err
 			}
 		}
@@ -205,30 +212,52 @@ func (o *outbox) write(b *frameBatch) error {
 		return nil
 	}
 	// The write consumes the slice header it is given, so the vector keeps its own copy of the header.
-	o.buffers = o.vector
-	err := o.conn.WriteFrames(&o.buffers)
+	var err error
+	o.buffers, err = o.writeMost(b)
+	if err == nil {
+		err = o.conn.WriteFrames(&o.buffers)
+	}
 	clear(o.vector)
 	return err
 }
 
-// writeUpTo writes and empties the vector, which is part of a batch of so many bytes. The time in the gate is not the
+// writeMost shows a delivery whether the client reads, and returns what is left of the vector.
+func (o *outbox) writeMost(b *frameBatch) (net.Buffers, error) {
+	if b.delivery == nil {
+		return o.vector, nil
+	}
+	return transport.WriteMost(o.conn, o.vector, limits.WritePiece, b.delivery.Moved)
+}
+
+// writeUpTo writes and empties the vector, which is part of a batch. The time in the gate is not the
 // client's, which must not be disconnected for it.
-func (o *outbox) writeUpTo(gate transport.Gate, bytes int) error {
-	err := transport.WriteGated(o.conn, o.vector, func() error {
+func (o *outbox) writeUpTo(gate transport.Gate, b *frameBatch) error {
+	defer func() {
+		clear(o.vector)
+		o.vector = o.vector[:0]
+	}()
+	rest, err := o.writeMost(b)
+	if err != nil {
+		return err
+	}
+	return transport.WriteGated(o.conn, rest, func() error {
+		if b.delivery.End() {
+			return net.ErrClosed
+		}
+		defer func() { b.delivery = o.deliver(b.longest) }()
 		o.transfer.End(0)
-		defer o.transfer.Begin(0, bytes/8)
+		defer o.transfer.Begin(0, b.bytes/8)
 		if err := gate(); err != nil {
 			return err
 		}
-		return o.conn.SetWriteDeadline(time.Now().Add(allowance(o.timeout, int64(bytes))))
+		return o.conn.SetWriteDeadline(time.Now().Add(allowance(o.timeout, int64(b.bytes))))
 	})
-	clear(o.vector)
-	o.vector = o.vector[:0]
-	return err
 }
 
 // done releases the referenced buffers and empties the batch for reuse.
 func (b *frameBatch) done() {
+	b.delivery.End()
+	b.delivery, b.longest = nil, 0
 	for _, release := range b.releases {
 		release()
 	}

@@ -295,12 +295,15 @@ func (c *connection) writeFrame(pieces net.Buffers, held int) error {
 	c.socket.SetWriteDeadline(time.Now().Add(frameTime))
 	c.stalls.begin(held)
 	defer c.stalls.end(held)
+	delivery := c.conn.Deliver(held, c.Close)
+	defer delivery.End()
 	for left := totalSize(pieces); left > 0; {
 		n, rest, err := c.writeSome(pieces, left)
 		if err != nil {
 			return err
 		}
 		c.stalls.moved(n)
+		delivery.Moved()
 		pieces, left = rest, left-n
 	}
 	return nil

@@ -34,6 +34,7 @@ type Reply struct {
 	buffers  buffer.Holds               // into which it has read or decompressed
 	buffered int                        // bytes of those, and of the ones that are too small or too large for a buffer.Buffer
 	holds    buffer.Holds               // of the chunks from the tail
+	ahead    bool                       // during ReadAhead.Read
 	passed   int                        // bytes of hidden batches
 
 	decompressed []byte // the unused end of a buffer, for the next decompressed batch
@@ -144,8 +145,9 @@ func (r *Reply) Memory() int {
 // than their size, as a few messages of a large batch do. The plan must not be read again.
 func (p *Plan) KeepOnly(r *Reply) {
 	p.releaseTail()
-	const slack = 8 << 10 // A copy would not be worth its time.
-	if r.Memory() <= 2*r.Bytes+slack {
+	const slack = 8 << 10                                                     // A copy would not be worth its time.
+	hidesTurn := buffer.IsOversize(r.Memory()) && !buffer.IsOversize(r.Bytes) // Only an oversize response gives way to others.
+	if r.Memory() <= 2*r.Bytes+slack && !hidesTurn {
 		return
 	}
 	joined, memory := buffer.Join(r.Chunks...)
@@ -174,9 +176,16 @@ func (r *Reply) window(n int) []byte {
 	if r.Count == 0 {
 		r.releaseBuffers()
 	}
-	wait := turnWait
+	oversize := buffer.IsOversize(n)
+	if r.ahead && oversize { // It would take the turn from the response that its own client is reading.
+		return nil
+	}
+	wait, beforeTurn := turnWait, n
+	if oversize { // A client may have the turn, and all other reads would wait behind this one.
+		beforeTurn = 0
+	}
 	if r.Limiter != nil {
-		r.Limiter.WaitToLoad(n)
+		r.Limiter.WaitToLoad(beforeTurn)
 		wait = pollTurnWait
 	}
 	if !needsTurn(n) {
@@ -185,6 +194,9 @@ func (r *Reply) window(n int) []byte {
 	turn := buffer.Admit(buffer.Serve, n, wait)
 	if turn == nil {
 		return nil
+	}
+	if r.Limiter != nil && oversize {
+		r.Limiter.WaitToLoad(n)
 	}
 	return turn.Bind(r.buffer(n))
 }

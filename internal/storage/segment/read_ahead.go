@@ -47,7 +47,9 @@ func (a *ReadAhead) planFrom(p *Plan, next uint64, limit int) bool {
 // Read reads and verifies the messages, and reports whether they can serve a poll. It may run on
 // any goroutine. It ignores errors, because the poll will run into the same error and report it.
 func (a *ReadAhead) Read() bool {
+	a.reply.ahead = true
 	full, err := a.plan.readSpan(0, &a.reply)
+	a.reply.ahead = false
 	limited := a.reply.Count < a.plan.count && (a.reply.Count == 0 || a.reply.Last+1 >= a.plan.limit) // A later plan may have a higher limit.
 	a.whole = err == nil && full && !limited && (a.plan.bytes == a.bytes || a.reply.Count == a.plan.count)
 	return a.whole

@@ -26,8 +26,13 @@ func MebibytesFor(size int) int {
 
 var oversize atomic.Int64
 
-// SetOversize tells above which size a batch takes a turn. With 0, which is the default, none does.
-func SetOversize(bytes int) { oversize.Store(int64(bytes)) }
+// SetOversize tells above which size a batch takes a turn. With 0, which is the default, none does. It forgets all turns so far.
+func SetOversize(bytes int) {
+	turns.Lock()
+	defer turns.Unlock()
+	oversize.Store(int64(bytes))
+	turns.open, turns.claimedUntil, turns.awaitedUntil, turns.collector = nil, time.Time{}, time.Time{}, collector{}
+}
 
 // IsOversize reports whether a size is more than the node accepts from its own clients, and so more than its budgets allow for.
 func IsOversize(size int) bool {
@@ -68,6 +73,7 @@ var turns struct {
 	sync.Mutex
 	open         []*Turn
 	claimedUntil time.Time // by a Follow that was refused
+	awaitedUntil time.Time // by any other use
 	collector    collector
 }
 
@@ -76,7 +82,20 @@ const (
 	pause = 20 * time.Millisecond
 	// claimTime outlasts the longest pause before a prepare is sent again, with the default timeouts.
 	claimTime = 5 * time.Second
+	// awaitTime outlasts a pause and a collection.
+	awaitTime = 250 * time.Millisecond
 )
+
+// HoldTimeout is how long a batch may keep its turn for the sake of a client while others wait. It is less than the wait of a poll.
+const HoldTimeout = 3 * time.Second
+
+// Awaited reports who has just been refused a turn. Whoever keeps a batch for a client must ask, and give way after HoldTimeout.
+func Awaited() (byReplication, byOthers bool) {
+	turns.Lock()
+	defer turns.Unlock()
+	now := time.Now()
+	return now.Before(turns.claimedUntil), now.Before(turns.awaitedUntil)
+}
 
 // Admit returns a turn for size bytes once they have room and, if they are oversize, their turn. After the timeout it returns nil
 // for oversize ones, so the caller must have a way to try again. Others go on, because the holders of memory may wait for them.
@@ -146,6 +165,8 @@ func (t *Turn) begin() obstacle {
 		turns.claimedUntil = time.Time{}
 	case claims:
 		turns.claimedUntil = time.Now().Add(claimTime)
+	case found != none && IsOversize(t.size):
+		turns.awaitedUntil = time.Now().Add(awaitTime)
 	}
 	if found == none {
 		turns.open = append(turns.open, t)

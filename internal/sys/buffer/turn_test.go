@@ -15,11 +15,8 @@ func takeTurns(t *testing.T) {
 	t.Cleanup(func() {
 		SetOversize(0)
 		SetCeiling(0)
-		forgetTurns()
 	})
 }
-
-func forgetTurns() { turns.open, turns.claimedUntil, turns.collector = nil, time.Time{}, collector{} }
 
 // admitted looks once, after a collection.
 func admitted(use Use, size int) bool {
@@ -59,7 +56,7 @@ func TestWhichUseWaitsForWhich(t *testing.T) {
 	takeTurns(t)
 	for _, first := range []Use{Serve, Lead, Export, Follow, Copy} {
 		for second, want := range map[Use]bool{Serve: false, Lead: false, Export: first == Lead, Follow: first == Lead, Copy: true} {
-			forgetTurns()
+			SetOversize(LargeSize)
 			b := Admit(first, alone, 0).Make()
 			if admitted(second, alone) != want {
 				t.Errorf("use %d beside use %d: admitted is %v, want %v", second, first, !want, want)
