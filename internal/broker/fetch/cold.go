@@ -28,7 +28,7 @@ type coldState struct {
 	trying     bool // a caller has taken over the waiting
 	cachedOnly bool // see TryCached
 	putOff     bool // The last poll has failed for lack of cold messages.
-	commits    bool // see promptSource
+	commits    bool // see Committing
 	missed     Loads
 	pause      time.Duration
 	worker     *worker // during a job of Overlap
@@ -64,8 +64,15 @@ func (s cachedSource) Block(q partition.ColdQuery) (partition.ColdBlock, error) 
 	return s.ColdSource.Block(q)
 }
 
-// promptSource can refuse the batches for which it would wait. A poll that commits must not wait for them; see ColdDeadline.
+// promptSource can load in the background the batches for which it would wait.
 type promptSource interface{ WithoutWaits() partition.ColdSource }
+
+// Committing says that the reads until end are for a request that commits its offset. That must be able to fail when it has
+// waited too long, and find its messages loaded when it is repeated; see ColdDeadline.
+func (f *Fetcher) Committing() (end func()) {
+	f.cold.commits = true
+	return func() { f.cold.commits = false }
+}
 
 func (c *coldState) sourceOf(all partition.ColdSource) partition.ColdSource {
 	prompt, ok := all.(promptSource)

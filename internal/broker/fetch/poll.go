@@ -43,8 +43,9 @@ func (f *Fetcher) Poll(ctx context.Context, p *metadata.Partition, r Request) (m
 	if !f.cold.trying {
 		r.ColdDeadline = f.ColdDeadline(r.Commits)
 	}
-	f.cold.commits = r.Commits
-	defer func() { f.cold.commits = false }()
+	if r.Commits {
+		defer f.Committing()()
+	}
 	waited, late := false, false
 	_, lacking := f.RetryCold(ctx, ColdWait, func() galgo.Code {
 		late = waited && r.Commits && !f.service.cfg.Clock.Now().Before(r.ColdDeadline)

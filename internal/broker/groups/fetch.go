@@ -138,6 +138,9 @@ func (c *Consumer) Fetch(ctx context.Context, who Caller, request *Fetch) (Secti
 	n := len(request.Targets)
 	f := &fetching{Fetch: request, c: c, who: who, bytes: bytes, cursors: make([]cursor, n), sections: make(Sections, n)}
 	f.coldDeadline = c.fetcher.ColdDeadline(f.Commit)
+	if f.Commit {
+		defer c.fetcher.Committing()()
+	}
 	code := f.resolve()
 	switch {
 	case code != galgo.CodeOK:

@@ -33,7 +33,7 @@ type ColdQuery struct {
 }
 
 // ColdBlock holds whole batches, which must not be changed, and are valid until Pin is released. An oversize batch is alone in its
-// block, has a turn, and belongs to the reader.
+// block, has a turn, and stays valid after that.
 type ColdBlock struct {
 	Batches     []byte
 	Position    uint64 // in the segment

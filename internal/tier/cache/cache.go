@@ -66,6 +66,7 @@ type Cache struct {
 	mu           sync.Mutex
 	entries      map[key]*entry
 	maps, blocks pool
+	kept         map[key]*entry    // see kept.go
 	unread       map[key]time.Time // dropped before their reader returned, and since when they were idle
 	replays      []replay
 	pace         pace
@@ -74,12 +75,12 @@ type Cache struct {
 
 	failure                error
 	failingSince, failedAt time.Time
-	warnedAt, refusedAt    time.Time
+	warnedAt               time.Time
 }
 
 // New returns an empty cache. It makes no request.
 func New(o Options) *Cache {
-	c := &Cache{o: o, entries: map[key]*entry{}, unread: map[key]time.Time{}, pace: pace{restraint: speedUpPart}}
+	c := &Cache{o: o, entries: map[key]*entry{}, kept: map[key]*entry{}, unread: map[key]time.Time{}, pace: pace{restraint: speedUpPart}}
 	c.maps.size, c.maps.requestsMax = o.Bytes/mapsFraction, mapRequestsMax
 	c.blocks.size, c.blocks.requestsMax = o.Bytes-c.maps.size, blockRequestsMax
 	c.life, c.end = context.WithCancel(context.Background())
