@@ -147,6 +147,7 @@ type LostError struct {
 	TopicPartition
 	Offset uint64 // of the first lost record; 0 if the partition was purged before the reader began
 	// Count is the number of lost offsets, which may include some of aborted transactions. It is 0 if the server cannot tell whether there were any.
+	// Of several purges it may count only the last.
 	Count uint64
 	// Purged says that the partition was purged or created again, so its offsets have restarted at 0. Otherwise the
 	// cause is retention, or a deletion of old records.
@@ -155,8 +156,11 @@ type LostError struct {
 
 // Error names the partition, the offsets and the cause.
 func (e *LostError) Error() string {
-	records, cause := "any records", "deleted, as by retention,"
-	if e.Count > 0 {
+	records, cause, were, they := "any records", "deleted, as by retention,", "were", "they were"
+	switch {
+	case e.Count == 1:
+		records, were, they = "1 record", "was", "it was"
+	case e.Count > 1:
 		records = fmt.Sprint(e.Count, " records")
 	}
 	if e.Purged {
@@ -165,7 +169,7 @@ func (e *LostError) Error() string {
 	if e.Offset > 0 || !e.Purged {
 		records = fmt.Sprintf("%s from offset %d on", records, e.Offset)
 	}
-	return fmt.Sprintf("partition %d of %s: %s were %s before they were read", e.Partition, e.Topic, records, cause)
+	return fmt.Sprintf("partition %d of %s: %s %s %s before %s read", e.Partition, e.Topic, records, were, cause, they)
 }
 
 // PartitionLag is how far a reader is behind in a partition.

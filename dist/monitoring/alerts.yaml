@@ -220,7 +220,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Retention, a trim or a purge has deleted messages that a consumer had not read'
-          description: 'galgo cluster status names the consumer. Unless that was meant, raise the retention of the topic, or give it keep.unread=true.'
+          description: 'galgo cluster status names the consumer. If it was retention, raise that, or give the topic keep.unread=true.'
       - alert: GalgoRetentionHeld
         expr: galgo_consumer_held_bytes > 0
         for: 30m

@@ -41,8 +41,12 @@ func (c *Consumer) Committed(ctx context.Context, view *metadata.View, name stri
 		}
 	}
 	o, found := g.Subscription.Offset(p.ID)
-	if found && o.Next == 0 && Stored(view, name).Members > 0 && c.PurgedOf(view, name, p) > 0 { // Kafka's protocol cannot tell the member.
-		c.recent.note(RecentLoss{Partition: p, Kind: galgo.ConsumerGroup, Consumer: name, At: c.cfg.Clock.Now()})
+	if !found || o.Next != 0 || Stored(view, name).Members == 0 {
+		return o, found, galgo.CodeOK
+	}
+	purged := c.PurgedOf(view, name, p)
+	if purged > 0 { // Kafka's protocol cannot tell the member who goes on from here.
+		c.tellOperator(view, p, galgo.Consumer{Kind: galgo.ConsumerGroup, ID: galgo.NamedID(name)}, name, purged)
 	}
 	return o, found, galgo.CodeOK
 }

@@ -2,10 +2,8 @@ package groups
 
 import (
 	"context"
-	"log/slog"
 
 	"galgo"
-	"galgo/internal/broker/audit"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/memo"
 	"galgo/internal/metadata"
@@ -59,9 +57,7 @@ func (c *Consumer) reportLoss(ctx context.Context, view *metadata.View, user sch
 		return galgo.CodeTransientNotAccepted
 	}
 	c.losses.Set(reader, loss)
-	c.recent.note(RecentLoss{Partition: p, Kind: consumer.Kind, Consumer: source.nameOf(consumer), At: c.cfg.Clock.Now()})
-	c.cfg.Warn("a consumer has lost messages, which were deleted before it read them; to keep them from retention, give the topic keep.unread=true",
-		append(audit.Offset(view, consumer, galgo.NumericID(p.Stream), galgo.NumericID(p.Topic), p.ID), slog.Uint64("first", polled.First), slog.Uint64("count", count))...)
+	c.tellOperator(view, p, consumer, source.nameOf(consumer), count)
 	return galgo.CodeInvalidOffset
 }
 

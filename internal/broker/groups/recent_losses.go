@@ -1,11 +1,13 @@
 package groups
 
 import (
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
 	"galgo"
+	"galgo/internal/broker/audit"
 	"galgo/internal/metadata"
 )
 
@@ -34,6 +36,12 @@ func (r *recentLosses) note(l RecentLoss) {
 		return old.Partition.Stream == l.Partition.Stream && old.Partition.Topic == l.Partition.Topic && old.Kind == l.Kind && old.Consumer == l.Consumer
 	})
 	r.list = append(r.list[max(len(r.list)+1-recentLossesMax, 0):], l)
+}
+
+func (c *Consumer) tellOperator(view *metadata.View, p *metadata.Partition, consumer galgo.Consumer, name string, count uint64) {
+	c.recent.note(RecentLoss{Partition: p, Kind: consumer.Kind, Consumer: name, At: c.cfg.Clock.Now()})
+	c.cfg.Warn("a consumer has lost messages, which retention, a trim or a purge has deleted before it read them; if it was retention, give the topic keep.unread=true",
+		append(audit.Offset(view, consumer, galgo.NumericID(p.Stream), galgo.NumericID(p.Topic), p.ID), slog.Uint64("count", count))...)
 }
 
 // RecentLosses returns the last losses of consumers at this node, oldest first.

@@ -97,7 +97,7 @@ var (
 	MirrorOmitsTopics    = advisory("mirror_omits_topics", "galgo mirror status NAME says why; remove the cause, or leave them out with galgo mirror update NAME --exclude")
 	MirrorHoldsRetention = advisory("mirror_holds_retention", "at the source, discard old dead letters, or let the consumers that delay its retention catch up; if the source is gone, promote the mirror")
 
-	ConsumerLost = advisory("consumer_messages_lost", "the log of the node counts them; unless that was meant, raise the retention of the topic, or run galgo topic update --keep-unread")
+	ConsumerLost = advisory("consumer_messages_lost", "the log of the node counts them, and galgo audit shows a purge or a trim; if it was retention, raise that, or run galgo topic update --keep-unread")
 
 	// One user's queue must not hold up the restarts of a cluster.
 	QueueCorrupt    = advisory("queue_corrupt", "it goes on when the file is repaired; galgo cluster status names the file, and what to do")
