@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -114,20 +113,8 @@ func TestColdTierOfALargerNode(t *testing.T) {
 	r.runOnce("backup create")
 	r.moveTo(true, l.topic())
 	kinds := map[string]clientKind{"iggy": iggyClients, "kafka": kafkaClients(kgo.NoCompression()), "http": httpClients}
-	var log processOutput
-	r.fleet[0].tee = &log
 	r.shrink()
-	// The client of a poll that commits may give up during the download, and would skip the message.
-	c := r.fleet[0].dial(client.WithRetryBudget(time.Second))
-	until(t, "the node says why it refuses a poll that commits", func() bool {
-		b, err := c.Poll(t.Context(), client.PollRequest{
-			Consumer: galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}, Stream: loadStream, Topic: galgo.NamedID(l.topic()), Count: 1, AutoCommit: true,
-		})
-		if err == nil {
-			t.Fatalf("it has got %d messages", len(slices.Collect(b.Messages())))
-		}
-		return log.says("batch of 60000") && log.says("916 MiB of memory")
-	})
+	r.consumeWithCommits(r.fleet[0].dial(client.WithRetryBudget(time.Second)), l.topic(), uint64(l.each))
 	for name, kind := range kinds {
 		t.Log(name)
 		r.readAll(l, kind)
