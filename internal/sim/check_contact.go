@@ -40,6 +40,7 @@ type heartbeatID struct {
 // heartbeatSource identifies a stream of numbered messages, as one process receives it.
 type heartbeatSource struct {
 	to   groupInProcess // the group is 0 for the heartbeats of a shard
+	loop int            // that receives them, and knows nothing of the numbers that other shards have got
 	from heartbeatID    // without beat
 }
 
@@ -91,7 +92,7 @@ func (c *contacts) receives(n *node, m *membership.Frame) {
 	}
 	for _, sender := range c.sent[heartbeatID{m.From(), m.Link.Shard, m.Boot, m.Beat}] {
 		s, ok := c.w.checks.seen[n.id][sender.group]
-		if !ok || s.State.Term() != sender.term {
+		if !ok || s.State.Term() != sender.term || n.loopOf(sender.group) != n.loopOf(m.Group) {
 			continue
 		}
 		c.hears(n, s.Group, m.From())
@@ -102,7 +103,7 @@ func (c *contacts) receives(n *node, m *membership.Frame) {
 }
 
 func (c *contacts) isNew(n *node, group vsr.GroupID, m *membership.Frame) bool {
-	source := heartbeatSource{groupInProcess{n.id, n.process, group}, heartbeatID{from: m.From(), shard: m.Link.Shard, boot: m.Boot}}
+	source := heartbeatSource{groupInProcess{n.id, n.process, group}, n.loopOf(m.Group), heartbeatID{from: m.From(), shard: m.Link.Shard, boot: m.Boot}}
 	was := c.newest[source]
 	c.newest[source] = max(was, m.Beat)
 	return m.Beat > was
