@@ -373,6 +373,9 @@ func (t *transferCheck) sends(source *node, m *membership.Frame) {
 	if t.n != nil && m.To() == t.n.id && m.Kind == vsr.MessageOffer && m.Offer.Op > 0 {
 		t.offered(m.Group, m.Offer.Op)
 	}
+	if t.n != nil && m.To() == t.n.id && m.Kind == vsr.MessageRepairPrepare && t.offers == nil { // A node has been restarted.
+		t.withdraw(m.Group, m.Op-1)
+	}
 	if !t.watches(m.To()) || m.Kind != vsr.MessageOffer && m.Kind != vsr.MessageGone {
 		return
 	}
@@ -391,8 +394,15 @@ func (t *transferCheck) sends(source *node, m *membership.Frame) {
 	}
 }
 
-// offered notes an offer to the node that is catching up. After the loss of its source, the next may have an older checkpoint.
+// offered notes an offer to the node that is catching up.
 func (t *transferCheck) offered(group vsr.GroupID, op vsr.Op) {
+	t.withdraw(group, op)
+	t.oldestOffer[group], t.lastOffer[group] = min(cmp.Or(t.oldestOffer[group], op), op), op
+}
+
+// withdraw notes that what was staged above an op comes again. After the loss of a source, the next may have an older checkpoint,
+// or still the log.
+func (t *transferCheck) withdraw(group vsr.GroupID, op vsr.Op) {
 	if op < t.lastOffer[group] && t.withdrawn[group] == 0 {
 		size := int64(0)
 		for _, b := range t.batches {
@@ -402,7 +412,6 @@ func (t *transferCheck) offered(group vsr.GroupID, op vsr.Op) {
 		}
 		t.withdrawn[group] = min(size, t.staged)
 	}
-	t.oldestOffer[group], t.lastOffer[group] = min(cmp.Or(t.oldestOffer[group], op), op), op
 }
 
 // alterTransfer returns a message of a transfer as it may leave its sender. A chunk of a partition may
