@@ -116,24 +116,27 @@ func (c *queueChange) join(offset uint64, m *queuedMessage) {
 	}
 	c.change(m, queue.Waiting, 0)
 	for _, later := range c.q.within(offset, queue.End) {
-		if later.key == m.key && later.state == queue.Ready && later.attempts == 0 {
+		if (later.key == m.key || mayBeOneKey(later.key, m.key)) && later.state == queue.Ready && later.attempts == 0 {
 			c.change(later, queue.Waiting, 0)
 		}
 	}
 }
 
-// advanceKeys makes the first waiting message of each free key ready.
+// advanceKeys makes each waiting message ready that can share its key with no busy one and no earlier waiting one.
 func (a *appliedOp) advanceKeys(q *queueModel) {
 	if q.order == queue.Unordered {
 		return
 	}
-	busy := q.busyKeys()
+	ahead := q.busyKeys() // and those of the earlier messages that wait
 	for _, m := range q.all() {
-		if m.state == queue.Waiting && !busy[m.key] && !isExcluded(m.key, busy) {
+		if m.state != queue.Waiting {
+			continue
+		}
+		if !ahead[m.key] && !isExcluded(m.key, ahead) {
 			a.change(m, queue.Ready, q.takes)
-			busy[m.key] = true
 			a.w.cover.QueueKeyAdvanced++
 		}
+		ahead[m.key] = true
 	}
 }
 

@@ -3,6 +3,7 @@ package queue
 import (
 	"container/heap"
 	"math"
+	"slices"
 
 	"github.com/zeebo/xxh3"
 )
@@ -31,7 +32,7 @@ func HashKey(key []byte) uint64 {
 	if key == nil {
 		return 0
 	}
-	return max(xxh3.Hash(key), 1)
+	return min(max(xxh3.Hash(key), 1), AnyKey-1)
 }
 
 // AnyKey is Run.Key for a message whose producer may have hashed a key and not sent it. Such a message could share its key with
@@ -100,16 +101,16 @@ func (q *queue) isOrdered(r Run) bool { return r.Key != 0 && q.order != Unordere
 
 func (q *queue) isBusy(key uint64) bool { return q.keys.busy[key] > 0 }
 
-// isExcluded reports whether a key must wait because of AnyKey. While no key is busy, the lowest waiting message decides.
-func (q *queue) isExcluded(key uint64) bool {
+// isExcluded reports whether the next message of a key, which is at an offset, must wait because of AnyKey.
+func (q *queue) isExcluded(key, offset uint64) bool {
 	waiting := &q.sets[Waiting]
 	switch {
-	case q.keys.busySum == 0:
-		return waiting.runs > 0 && (key == AnyKey) != (waiting.pages[0].first.Key == AnyKey)
-	case key == AnyKey:
+	case key != AnyKey:
+		return q.isBusy(AnyKey) || q.lowestWaiting(AnyKey) < offset
+	case q.keys.busySum > 0:
 		return q.keys.busySum > q.keys.busy[AnyKey]
 	}
-	return q.isBusy(AnyKey)
+	return waiting.runs > 0 && waiting.pages[0].first.Key != AnyKey
 }
 
 // isBacklogHeld reports whether the first message of the backlog must wait because of AnyKey. It is not set aside then, because
@@ -119,7 +120,7 @@ func (q *queue) isBacklogHeld() bool {
 		return false
 	}
 	first := q.sets[Backlog].pages[0].first
-	return q.isOrdered(first) && (q.isExcluded(first.Key) || first.Key != AnyKey && q.keys.waiting[AnyKey] != nil)
+	return q.isOrdered(first) && q.isExcluded(first.Key, first.From)
 }
 
 func (q *queue) enterKey(r Run) {
@@ -208,45 +209,50 @@ func (q *queue) advanceKeys(now uint64) {
 		if q.isBusy(key) {
 			continue
 		}
-		line := q.keys.waiting[key]
-		next, ok := q.nextWaiting(&line)
-		if ok && q.isExcluded(key) {
-			heap.Push(&line, span{next.From, next.To})
-			ok, excluded = false, append(excluded, key)
-		}
-		if line == nil {
-			deleteKey(&q.keys.waiting, key)
-		} else {
-			q.keys.waiting[key] = line
-		}
-		if !ok {
+		switch offset := q.lowestWaiting(key); {
+		case offset == End:
 			deleteKey(&q.keys.busy, key)
-			continue
+		case q.isExcluded(key, offset):
+			deleteKey(&q.keys.busy, key)
+			excluded = append(excluded, key)
+		default:
+			next, _ := q.sets[Waiting].firstWithin(offset, offset+1)
+			next.From, next.To = offset, offset+1
+			q.finish(next)
+			q.leaveLine(key, next.To)
+			next.State, next.Time = Ready, now/1000*1000
+			q.insert(next)
 		}
-		q.finish(next)
-		next.State, next.Time = Ready, now/1000*1000
-		q.insert(next)
 	}
 	q.keys.freed = excluded
 }
 
-// nextWaiting takes the lowest message of a line.
-func (q *queue) nextWaiting(line *spans) (next Run, ok bool) {
-	for len(*line) > 0 && !ok {
-		first := &(*line)[0]
-		next, ok = q.sets[Waiting].firstWithin(first.from, first.to)
-		next.To = next.From + 1
-		if ok && next.To < first.to {
-			first.from = next.To
-			heap.Fix(line, 0)
-		} else {
-			heap.Pop(line)
+// lowestWaiting returns the offset of the first message in the line of a key, or End.
+func (q *queue) lowestWaiting(key uint64) uint64 {
+	for line := q.keys.waiting[key]; line != nil; line = q.keys.waiting[key] {
+		next, ok := q.sets[Waiting].firstWithin(line[0].from, line[0].to)
+		if ok {
+			return next.From
 		}
+		q.leaveLine(key, End)
 	}
-	if len(*line) == 0 {
-		*line = nil
+	return End
+}
+
+// leaveLine removes the offsets below one from the first span in the line of a key.
+func (q *queue) leaveLine(key, below uint64) {
+	line := q.keys.waiting[key]
+	if below < line[0].to {
+		line[0].from = below
+		heap.Fix(&line, 0)
+	} else {
+		heap.Pop(&line)
 	}
-	return next, ok
+	if len(line) == 0 {
+		deleteKey(&q.keys.waiting, key)
+	} else {
+		q.keys.waiting[key] = line
+	}
 }
 
 // takeByKey goes through the backlog of an ordered queue, and sets aside the messages of busy keys.
@@ -277,8 +283,24 @@ func (c *change) begin(r Run) {
 		c.rewound.add(Run{From: r.From, To: r.To, Key: r.Key, State: Waiting})
 	default:
 		c.move(r, Run{State: Waiting})
-		if end := c.keys.unstarted[r.Key]; end > r.From { // It gives way.
-			c.move(Run{From: end - 1, To: end, Key: r.Key, State: Ready}, Run{State: Waiting})
+		c.giveWayTo(r)
+	}
+}
+
+// giveWayTo has the later messages wait again that may have the key of a run, and are Ready without an attempt.
+func (c *change) giveWayTo(r Run) {
+	var later []Run
+	if r.Key == AnyKey {
+		later = slices.DeleteFunc(slices.Collect(c.sets[Ready].within(r.From, End)), func(l Run) bool { return l.Key == 0 || l.Attempts > 0 })
+	} else {
+		for _, key := range [...]uint64{r.Key, AnyKey} {
+			end := c.keys.unstarted[key]
+			if end > r.From {
+				later = append(later, Run{From: end - 1, To: end, Key: key, State: Ready})
+			}
 		}
+	}
+	for _, l := range later {
+		c.move(l, Run{State: Waiting})
 	}
 }

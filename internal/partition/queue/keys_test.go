@@ -81,6 +81,32 @@ func TestAMessageWithAHiddenKeyRunsAlone(t *testing.T) {
 	p.expect(take(1, 9), "7-8#1")
 }
 
+func TestNoKeyOvertakesAWaitingMessageWithAHiddenKey(t *testing.T) {
+	p := newOrdered(t, DeadPass, "?abaa")
+	p.expect(take(1, 9), "0-1#1")
+	p.do(p.ack(Reject, 1, 0, 1))
+	p.expect(take(1, 9), "1-3#1")
+	p.changes(Revive, 0, 1)
+	p.do(p.ack(Accept, 1, 1, 2))
+	p.expect(take(1, 9), "")
+	p.do(p.ack(Accept, 1, 2, 3))
+	p.expect(take(1, 9), "0-1#1")
+	p.do(p.ack(Accept, 1, 0, 1))
+	p.expect(take(1, 9), "3-4#1")
+}
+
+func TestARevivedMessageGoesBeforeOneThatMayHaveItsKey(t *testing.T) {
+	for _, keys := range []string{"?aa", "a??"} {
+		p := newOrdered(t, DeadPass, keys)
+		p.expect(take(1, 9), "0-1#1")
+		p.do(p.ack(Reject, 1, 0, 1))
+		p.expect(take(1, 9), "1-2#1")
+		p.do(p.ack(Accept, 1, 1, 2))
+		p.changes(Revive, 0, 1)
+		p.expect(take(1, 9), "0-1#1")
+	}
+}
+
 func TestARetryHoldsBackOnlyItsKey(t *testing.T) {
 	p := newOrdered(t, DeadPass, "abab")
 	p.rules.Backoff = []uint64{1000}

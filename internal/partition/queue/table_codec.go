@@ -88,7 +88,7 @@ func DecodeTable(b []byte, end uint64) (t Table, _ error) {
 			q.pack()
 		}
 		q.indexKeys()
-		d.FailIf("free key with waiting runs", slices.ContainsFunc(q.keys.freed, func(key uint64) bool { return !q.isExcluded(key) }))
+		d.FailIf("free key with waiting runs", slices.ContainsFunc(q.keys.freed, func(key uint64) bool { return !q.isExcluded(key, q.lowestWaiting(key)) }))
 		next := uint64(0)
 		for r := range t.Runs(q.id, 0, End) {
 			d.FailIf("overlap", r.From < next || r.To > q.next)
