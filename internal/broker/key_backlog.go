@@ -56,8 +56,8 @@ func (c *Conn) CheckNewQueue(ctx context.Context, who schema.Actor, t *metadata.
 		return fit, err
 	}
 	return none, galgo.Errorf(galgo.CodeInvalidOffset, "the ordered queue %q is not created, because %v, so jobs would run out of order; "+
-		"run the older jobs with a queue that is not ordered, and begin this one with --from at a time after the partitions or the producers' hash have changed. "+
-		"Only if a partitioner of your own has placed all keys, run galgo topic update %s --key-hash custom", d.Name, job, e.FullName())
+		"run the older jobs with a queue that is not ordered, and begin this one with --from at a time after %s. "+
+		"Only if a partitioner of your own has placed all keys, run galgo topic update %s --key-hash custom", d.Name, job, job.safeAfter(), e.FullName())
 }
 
 // backlogSince returns the messages that were stored from a time in µs on.
@@ -91,7 +91,7 @@ func (c *Conn) CheckReplay(ctx context.Context, who schema.Actor, q *queues.Queu
 		return fit, err
 	}
 	return none, galgo.Errorf(galgo.CodeInvalidOffset, "the ordered queue %q cannot go back, because %v, so jobs would run out of order; "+
-		"seek to a time after the partitions or the hash have changed, or run the older jobs with a queue that is not ordered", q.Name, job)
+		"seek to a time after %s, or run the older jobs with a queue that is not ordered", q.Name, job, job.safeAfter())
 }
 
 // SettleBacklog makes later sends agree with the backlog that an ordered queue has taken on. The first of them would settle the hash
@@ -122,11 +122,16 @@ func (j *strayJob) String() string {
 	return fmt.Sprintf("the key of message %d:%d belongs to another partition", j.partition, j.offset)
 }
 
-// backlogKeys is fetch.JobKeys for all partitions.
-type backlogKeys struct {
-	misplaced, hidden *strayJob
-	shown             bool
+// safeAfter names the time after which a backlog has no such job.
+func (j *strayJob) safeAfter() string {
+	if j.hidden {
+		return "the last such message without a key"
+	}
+	return "the partitions or the producers' hash have changed"
 }
+
+// backlogKeys is fetch.JobKeys for all partitions.
+type backlogKeys struct{ misplaced, hidden *strayJob }
 
 // searchBacklog tries each hash that the topic may still get. If none fits, it returns a job that disagrees with that of the newest keys.
 func (c *Conn) searchBacklog(ctx context.Context, who schema.Actor, t *metadata.Topic, backlog []fetch.Jobs) (_ KeyFit, misplaced *strayJob, _ error) {
@@ -144,10 +149,8 @@ func (c *Conn) searchBacklog(ctx context.Context, who schema.Actor, t *metadata.
 		}
 		misplaced = cmp.Or(misplaced, keys.misplaced)
 	}
-	// Programs that choose their own ids look like those SDKs too. If such a sender has shown keys that the SDKs would have put
-	// elsewhere, its other messages are taken to have none.
-	if whole.hidden != nil && (!whole.shown || fit.hashes.Has(galgo.KeyHashIggy)) {
-		fit.hashes, misplaced = fit.hashes.WithHiddenKeys(), whole.hidden
+	if whole.hidden != nil {
+		fit.hashes, misplaced = fit.hashes.FittingHidden(), whole.hidden
 	}
 	if fit.hashes.IsEmpty() {
 		return KeyFit{}, misplaced, nil
@@ -179,7 +182,6 @@ func (c *Conn) searchUnder(ctx context.Context, who schema.Actor, t *metadata.To
 		case keys.Hidden:
 			all.hidden = &strayJob{partition: jobs.Partition.ID, offset: keys.HiddenAt, hidden: true}
 		}
-		all.shown = all.shown || keys.Shown
 	}
 	return all, nil
 }

@@ -29,10 +29,9 @@ func CheckKeyMove(q *Query, t *metadata.Topic, partitions uint32, hash galgo.Key
 	if hash == t.Options.KeyHash || hash == galgo.KeyHashCustom {
 		return nil
 	}
-	hashes, _ := t.Options.SettledHashes()
 	return q.refuseUnfinished(t, "the hash "+hash.String()+" would move keys", func(jobs fetch.Jobs) bool {
 		keys := q.conn.fetcher.FindMisplaced(q.ctx, t, hash, jobs)
-		return keys.Misplaced || !keys.Ended || keys.Hidden && hashes&schema.HiddenKeys != 0
+		return keys.Misplaced || !keys.Ended || keys.Hidden && hash != galgo.KeyHashIggy
 	})
 }
 

@@ -102,14 +102,14 @@ func (r *keyRule) fitting(s schema.KeyHashes, key []byte) schema.KeyHashes {
 type keyFit struct {
 	hashes schema.KeyHashes // that are left
 	last   int              // the record that has left none
-	hidden bool             // its producer has sent no key, and may have hashed one
+	hidden bool             // a record has no key, and its producer may have hashed one
 }
 
 func (r *keyRule) fit(b *Batch) (keyFit, error) {
-	f := keyFit{hashes: r.hashes, hidden: b.Keys == KeysMayBeHidden}
+	f := keyFit{hashes: r.hashes}
 	anyTombstones := b.Keys == KeysOfGalgo && r.topic.Options.Configs.Compacted()
 	err := validation.EachKey(b.Records, func(index int, key []byte, isTombstone bool) bool {
-		f.hidden = f.hidden && key == nil
+		f.hidden = f.hidden || key == nil && b.Keys == KeysMayBeHidden
 		if isTombstone && anyTombstones {
 			return true
 		}
@@ -119,7 +119,7 @@ func (r *keyRule) fit(b *Batch) (keyFit, error) {
 		return !f.hashes.IsEmpty()
 	})
 	if f.hidden {
-		f.hashes = f.hashes.WithHiddenKeys()
+		f.hashes = f.hashes.FittingHidden()
 	}
 	return f, err
 }
@@ -135,7 +135,7 @@ func (c *Conn) findMisplaced(ctx context.Context, s *Session, b *Batch) (*valida
 		view := c.broker.backend.View()
 		rule := keyRuleOf(view, b.To)
 		if rule.topic == nil || b.Keys == KeysUnchecked {
-			return nil, galgo.CodeOK
+			return nil, c.noteHiddenKeys(ctx, view, b)
 		}
 		fit, err := rule.fit(b)
 		switch {
@@ -145,7 +145,7 @@ func (c *Conn) findMisplaced(ctx context.Context, s *Session, b *Batch) (*valida
 			if !c.awaitKeyMove(ctx, rule.topic) {
 				return nil, galgo.CodeTransientNotAccepted
 			}
-		case fit.hashes == rule.hashes:
+		case fit.hashes == rule.hashes && (!fit.hidden || rule.topic.Options.Configs.MayHideKeys()):
 			b.Verdict.placement = rule.placement
 			return nil, galgo.CodeOK
 		case !fit.hashes.IsEmpty():
@@ -172,7 +172,7 @@ func (c *Conn) findMisplaced(ctx context.Context, s *Session, b *Batch) (*valida
 // It takes no Session, because a Query would keep that, and the one of each idempotent batch would then be allocated.
 func (c *Conn) settleKeys(ctx context.Context, by schema.Actor, view *metadata.View, rule *keyRule, fit *keyFit) bool {
 	t, own := rule.topic, c.Fork(c.Protocol) // Another goroutine of the connection may be reading.
-	k := metadata.KeySettlement{Stream: t.Stream, Topic: t.ID, CreatedAt: t.CreatedAt, Partitions: t.Partitions, Found: rule.hashes, Fitting: fit.hashes}
+	k := metadata.KeySettlement{Stream: t.Stream, Topic: t.ID, CreatedAt: t.CreatedAt, Partitions: t.Partitions, Found: rule.hashes, Fitting: fit.hashes, Hidden: fit.hidden}
 	c.waiter.Flush()
 	if !rule.settled {
 		if len(own.QueryNode(ctx, &Session{Actor: by}).awaitBarriers(t, nil)) > 0 {
@@ -191,6 +191,45 @@ func (c *Conn) settleKeys(ctx context.Context, by schema.Actor, view *metadata.V
 			slog.String("topic", e.FullName()))
 	}
 	return own.proposeSettlement(ctx, k)
+}
+
+// lacksHiddenNote reports whether a batch could be the first of its topic that hides a key.
+func lacksHiddenNote(view *metadata.View, t *metadata.Topic, b *Batch) bool {
+	return b.Keys == KeysMayBeHidden && !t.Options.Configs.MayHideKeys() && view.Level().Has(schema.SettledKeys)
+}
+
+// noteHiddenKeys is for a topic that checks no keys. An ordered queue may take on its messages later, and they do not say who has
+// sent them.
+func (c *Conn) noteHiddenKeys(ctx context.Context, view *metadata.View, b *Batch) galgo.Code {
+	if b.Keys != KeysMayBeHidden {
+		return galgo.CodeOK
+	}
+	t, err := view.Topic(galgo.NumericID(b.To.Stream), galgo.NumericID(b.To.Topic))
+	if err != nil || !lacksHiddenNote(view, t, b) {
+		return galgo.CodeOK
+	}
+	hidden := false
+	err = validation.EachKey(b.Records, func(_ int, key []byte, _ bool) bool {
+		hidden = key == nil
+		return !hidden
+	})
+	switch {
+	case err != nil:
+		return galgo.CodeInvalidFormat
+	case hidden && !c.NoteHiddenKeys(ctx, t):
+		return galgo.CodeTransientNotAccepted
+	}
+	return galgo.CodeOK
+}
+
+// NoteHiddenKeys reports whether it has given a topic schema.TopicConfigs.MayHideKeys. It checks no permission.
+func (c *Conn) NoteHiddenKeys(ctx context.Context, t *metadata.Topic) bool {
+	all := schema.AllKeyHashes
+	k := metadata.KeySettlement{Stream: t.Stream, Topic: t.ID, CreatedAt: t.CreatedAt, Partitions: t.Partitions, Found: all, Fitting: all.FittingHidden(), Hidden: true}
+	c.waiter.Flush()
+	proposed := c.Fork(c.Protocol).proposeSettlement(ctx, k) // Another goroutine of the connection may be reading.
+	now, exists := c.present(t)
+	return proposed && exists && now.Options.Configs.MayHideKeys()
 }
 
 func (c *Conn) proposeSettlement(ctx context.Context, k metadata.KeySettlement) bool {
@@ -221,7 +260,7 @@ func (r *keyRule) explain(topic string, fit *keyFit, origin KeyOrigin) string {
 	case origin != KeysOfPartitioner:
 		remedy = "name no partition, or the one that this hash gives"
 	}
-	if r.hashes&schema.HiddenKeys != 0 {
+	if hash == galgo.KeyHashIggy && r.topic.Options.Configs.MayHideKeys() {
 		remedy += "; the topic has that hash because messages without a key may be from Iggy's SDKs, so once those have stopped and the queue has finished them, you may set --key-hash kafka"
 	}
 	return fmt.Sprintf("topic %q has an ordered queue and keys with the hash %v, by which this key is not in partition %d of %d; %s. Restart a producer that "+

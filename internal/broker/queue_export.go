@@ -62,6 +62,9 @@ func (c *Conn) sendCopy(ctx context.Context, who schema.Actor, t *metadata.Topic
 	s := &Session{Client: copied.Producer, Actor: who}
 	b := Batch{To: RefOf(copied.To), Records: copied.Records, Number: copied.Number, Idempotent: true}
 	b.To.codec = StoredCodec(t, compression.None)
+	if copied.Hidden {
+		b.Keys = KeysMayBeHidden
+	}
 	err := checkCopy(ctx, c, s, &b)
 	if err != nil {
 		return func() error { return err }
@@ -92,6 +95,10 @@ func checkCopy(ctx context.Context, c *Conn, s *Session, b *Batch) error {
 	c.CheckSchemas(ctx, s, b)
 	if b.Verdict.code == galgo.CodeSchemaMismatch { // The details may quote the message, which a problem must not.
 		return galgo.Errorf(galgo.CodeSchemaMismatch, "it fails the schema validation of the dead-letter topic")
+	}
+	if b.Verdict.code == galgo.CodeKeyMisplaced && b.Keys == KeysMayBeHidden {
+		return galgo.Errorf(galgo.CodeKeyMisplaced, "it is from one of Iggy's SDKs, which do not send their keys, and the dead-letter topic has an ordered queue and another hash; "+
+			"set another dead-letter topic, or let that queue finish and run galgo topic update DEAD_LETTER_TOPIC --key-hash iggy")
 	}
 	return nil
 }

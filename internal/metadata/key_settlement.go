@@ -1,12 +1,15 @@
 package metadata
 
 import (
+	"cmp"
+
 	"galgo"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/stored"
 )
 
-// KeySettlement is the body of schema.OperationSettleKeys. A node proposes it before it stores a batch that rules out a hash.
+// KeySettlement is the body of schema.OperationSettleKeys. A node proposes it before it stores a batch that rules out a hash,
+// or is the first that may hide a key.
 // The settled hashes only shrink, so a node with an older view accepts no batch that a newer one would refuse. Repeating it
 // does no harm.
 //
@@ -17,25 +20,27 @@ import (
 //	  9     8  created at
 //	 17     4  partitions  as seen
 //	 21     1  found       the hashes of the keys that the topic has; it counts only if none are settled
-//	 22     1  fitting     those of the batch, and HiddenKeys to add that; it counts only if it leaves one
+//	 22     1  fitting     those of the batch; it counts only if it leaves one
+//	 23     1  hidden      1 if the batch may hide a key; it counts unless the topic would refuse the batch
 type KeySettlement struct {
 	Stream, Topic  uint32
 	CreatedAt      uint64
 	Partitions     uint32
 	Found, Fitting schema.KeyHashes
+	Hidden         bool
 }
 
 func (k KeySettlement) Encode() []byte {
 	b := le.AppendUint32(le.AppendUint32([]byte{stored.BodyVersion}, k.Stream), k.Topic)
-	return append(le.AppendUint32(le.AppendUint64(b, k.CreatedAt), k.Partitions), uint8(k.Found), uint8(k.Fitting))
+	return stored.AppendBool(append(le.AppendUint32(le.AppendUint64(b, k.CreatedAt), k.Partitions), uint8(k.Found), uint8(k.Fitting)), k.Hidden)
 }
 
 // DecodeKeySettlement reads the body of schema.OperationSettleKeys.
 func DecodeKeySettlement(body []byte) (KeySettlement, error) {
 	r := stored.NewReader("settle keys body", body)
 	r.Version(stored.BodyVersion)
-	k := KeySettlement{r.Uint32(), r.Uint32(), r.Uint64(), r.Uint32(), schema.KeyHashes(r.Uint8()), schema.KeyHashes(r.Uint8())}
-	if k.Found.IsEmpty() || (k.Found|k.Fitting)&^(schema.AllKeyHashes|schema.HiddenKeys) != 0 {
+	k := KeySettlement{r.Uint32(), r.Uint32(), r.Uint64(), r.Uint32(), schema.KeyHashes(r.Uint8()), schema.KeyHashes(r.Uint8()), r.Bool()}
+	if k.Found.IsEmpty() || (k.Found|k.Fitting)&^schema.AllKeyHashes != 0 {
 		r.Fail(stored.ErrCorrupt, "invalid sets of hashes %d and %d", k.Found, k.Fitting)
 	}
 	return k, r.End()
@@ -58,17 +63,24 @@ func (v *View) StoresKeys(t *Topic) bool {
 func (s *state) settleKeys(k KeySettlement) Output {
 	done := Output{Body: schema.AppendResultOK(nil)}
 	old, code := s.catalog.topic(galgo.NumericID(k.Stream), galgo.NumericID(k.Topic))
-	if code != galgo.CodeOK || old.CreatedAt != k.CreatedAt || old.Partitions != k.Partitions || !s.checksKeys(old) || s.restore.has(old) || s.isMirrored(old) {
+	if code != galgo.CodeOK || old.CreatedAt != k.CreatedAt || old.Partitions != k.Partitions || s.restore.has(old) || s.isMirrored(old) {
 		return done
 	}
-	hashes, settled := old.Options.SettledHashes()
-	if !settled {
-		hashes = k.Found
+	options, fits := old.Options, true
+	if s.checksKeys(old) {
+		hashes, settled := options.SettledHashes()
+		if !settled {
+			hashes = k.Found
+		}
+		fits = hashes&k.Fitting != 0
+		options = options.WithSettledHashes(cmp.Or(hashes&k.Fitting, hashes))
 	}
-	if left := hashes & (k.Fitting | schema.HiddenKeys); !left.IsEmpty() {
-		hashes = left | k.Fitting&schema.HiddenKeys
+	if k.Hidden && fits {
+		options = options.WithHiddenKeys()
 	}
-	done.Changes = s.replaceOptions(old, old.Options.WithSettledHashes(hashes))
+	if options != old.Options {
+		done.Changes = s.replaceOptions(old, options)
+	}
 	return done
 }
 

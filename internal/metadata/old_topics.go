@@ -58,7 +58,7 @@ func (s *state) raised(old *Topic, optionsKeep bool) *Topic {
 	for range s.queues.OfTopic(t.Stream, t.ID) { // A limit under Iggy's name has never ended their dead letters.
 		optionsKeep = true
 	}
-	t.Options = t.Options.Upgraded(t.Partitions, optionsKeep)
+	t.Options = t.Options.WithUnknownSenders().Upgraded(t.Partitions, optionsKeep)
 	return &t
 }
 

@@ -146,6 +146,27 @@ func TestTheRaiseChangesNoRuleOfATopic(t *testing.T) {
 	}
 }
 
+func TestAnOldTopicWithIggysHashMayHideKeys(t *testing.T) {
+	for _, hash := range []galgo.KeyHash{galgo.KeyHashIggy, galgo.KeyHashKafka} {
+		old, err := schema.ParseTopicOptions(schema.AppendOption(nil, galgo.OptionKeyHash, galgo.StringValue(hash.String())), 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		// It gets to level 7 by the raise, and by a restore.
+		for _, level := range []schema.Level{schema.Level6, schema.Level7} {
+			r := newRig(t).raiseTo(level)
+			r.restore(restoreOf(RestoredTopic{Options: old})...)
+			r.restore(RestoreOp{Step: RestoreOpen, Number: 1})
+			if level == schema.Level6 {
+				r.raiseTo(schema.Level7)
+			}
+			if got := r.topic(name("copy"), name("restored")).Options.Configs.MayHideKeys(); got != (hash == galgo.KeyHashIggy) {
+				t.Errorf("a topic with the hash %v that is restored at level %d may hide keys: %v", hash, level, got)
+			}
+		}
+	}
+}
+
 func TestALaterDefaultDeletesNothingInAnOldTopic(t *testing.T) {
 	r := coordinatedRig(t).raiseTo(schema.Level7)
 	from := r.m.View().Configs().Of(ConfigsOfNode, "")

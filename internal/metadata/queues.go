@@ -74,6 +74,10 @@ func (s *state) queueAfter(who schema.Actor, c *queues.Change) (q queues.Queue, 
 		var target *Topic
 		target, err = a.exportTarget(who, t, *c.DeadLetterTopic)
 		err = cmp.Or(err, s.routeFrom(target).checkSource(t, *c.DeadLetterTopic))
+		hashes, _ := t.Options.SettledHashes()
+		if err == nil && t.Options.Configs.MayHideKeys() && hashes.Has(galgo.KeyHashIggy) {
+			err = s.checkHiddenCopies(t, target)
+		}
 		q.Exporter, q.Target = who, TargetID(target)
 	}
 	return q, err

@@ -284,7 +284,7 @@ func (s *state) openRestored() {
 		t, _ := cow.Get(s.catalog.topics, key)
 		if s.level.Has(schema.OneRetention) { // An old limit of size has its meaning only with all partitions.
 			normalized := *t
-			normalized.Options = t.Options.Upgraded(t.Partitions, true)
+			normalized.Options = t.Options.WithUnknownSenders().Upgraded(t.Partitions, true)
 			s.catalog.putTopic(&normalized)
 		}
 		if deletesMessages(t) {

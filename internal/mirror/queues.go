@@ -205,6 +205,11 @@ func (w *worker) importQueues(ctx context.Context, view *metadata.View, p *metad
 		if !created || err != nil { // A queue without a state begins at the first message.
 			continue
 		}
+		for i, r := range s.Runs {
+			if r.Key == queue.AnyKey && !view.Level().Has(schema.SettledKeys) { // Older replicas would take it for an ordinary key, and differ.
+				s.Runs[i].Key--
+			}
+		}
 		for part := range s.Parts(q.ID, min(max(c.First, p.DeletedBelow), c.Next), c.Next, uint64(w.Clock.Now().UnixMicro())) {
 			req := partition.ImportRequest{Group: p.Group, After: c.Next, SourceVersion: c.Source.Version, Queue: part}
 			imported, _ := clock.Await(ctx, w.Clock, w.Clock.Now().Add(closeTimeout), func(done func(bool)) {

@@ -21,10 +21,9 @@ type queueCheck struct {
 	takes    []*loggedTake
 	byHolder map[uint64][]*loggedTake
 	copies   map[deadLetterName][]sentCopy
-	hurried  map[messagePlace]bool   // whose time of delivery the operator has brought forward
-	created  map[queueInGroup]uint64 // the times of the ordered queues, also of deleted ones, whose last ops may follow
+	hurried  map[messagePlace]bool // whose time of delivery the operator has brought forward
 
-	mayLackAnyKey map[queueInGroup]bool // see keyOf
+	hiddenNotes map[queueInGroup]hiddenNote // also of deleted queues, whose last ops may follow
 	// steps has the results of the steps of clients, each of which has a reason of its own. A refused one has nil.
 	steps map[string]*queue.Result
 
@@ -44,7 +43,7 @@ func newQueueCheck(w *world) *queueCheck {
 	return &queueCheck{
 		w: w, ops: map[queue.Sender]*sentQueueOp{}, lanes: map[queueLaneKey]*queueLane{}, epochs: map[uint64]*queueEpoch{},
 		byHolder: map[uint64][]*loggedTake{}, steps: map[string]*queue.Result{}, copies: map[deadLetterName][]sentCopy{},
-		hurried: map[messagePlace]bool{}, created: map[queueInGroup]uint64{}, mayLackAnyKey: map[queueInGroup]bool{},
+		hurried: map[messagePlace]bool{}, hiddenNotes: map[queueInGroup]hiddenNote{},
 	}
 }
 

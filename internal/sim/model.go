@@ -265,7 +265,7 @@ func (m *model) learnMetadata(p *vsr.Prepare) {
 	m.kafka.learn(m, p, before, &out)
 	m.sessions.learn(p, before, m.metadata.View())
 	m.w.schemas.learn(p, before, m.metadata.View())
-	m.w.queues.noteCreations(m.metadata.View())
+	m.w.queues.noteHiddenKeys(m.metadata.View())
 	for _, change := range out.Changes {
 		m.checkEpochs(before, change)
 		m.learnAssignment(before, change)

@@ -4,9 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"galgo"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition/queue"
 	"galgo/internal/vsr"
 )
@@ -25,41 +23,40 @@ type queueInGroup struct {
 	queue uint32
 }
 
-// noteCreations follows each op of the metadata.
-func (c *queueCheck) noteCreations(view *metadata.View) {
+// hiddenNote says whether the topic of a queue has been seen with schema.TopicConfigs.MayHideKeys, and without.
+type hiddenNote struct{ present, absent bool }
+
+// noteHiddenKeys follows each op of the metadata.
+func (c *queueCheck) noteHiddenKeys(view *metadata.View) {
 	if c == nil || !view.Queues().AnyOrdered() {
 		return
 	}
 	for p := range view.AllPartitions() {
 		t, _ := view.TopicOf(p)
-		hashes, _ := t.Options.SettledHashes()
+		noted := t.Options.Configs.MayHideKeys()
 		for q := range view.Queues().OfTopic(p.Stream, p.Topic) {
 			at := queueInGroup{vsr.GroupID(p.Group), q.ID}
-			c.created[at] = q.CreatedAt
-			c.mayLackAnyKey[at] = c.mayLackAnyKey[at] || !hashes.Has(galgo.KeyHashIggy) || !view.Level().Has(schema.SettledKeys)
+			c.hiddenNotes[at] = hiddenNote{c.hiddenNotes[at].present || noted, c.hiddenNotes[at].absent || !noted}
 		}
 	}
 }
 
-// keyOf returns the key that a queue must note for a message of a batch. One without a key that is older than the queue counts as
-// having a hidden one, unless it is a record of Kafka's. That is the empty key if a view of the scanning node may have had no use for
-// queue.AnyKey.
+// keyOf returns the key that a queue must note for a message of a batch. In a topic that may hide keys, that is queue.AnyKey for
+// one without a key, unless it is a record of Kafka's. If the queue is older than the note, the scan may be too.
 func (c *queueChange) keyOf(at *storedSend, i int, offset uint64) uint64 {
-	isMirrored := at.send.client == nil
+	isMirrored, note := at.send.client == nil, c.hiddenNotes[queueInGroup{c.g.id, c.q.id}]
 	key, isRecord := at.send.key(i), isMirrored || at.send.compress && at.send.sequence != nil
+	hasNone := func(r queue.Run) bool { return r.From <= offset && offset < r.To && r.Key == 0 }
 	switch {
 	case c.q.order == queue.Unordered:
 		return 0
-	case key == nil && !isRecord && at.time < c.created[queueInGroup{c.g.id, c.q.id}]:
-		empty := queue.HashKey([]byte{})
-		hasEmpty := func(r queue.Run) bool { return r.From <= offset && offset < r.To && r.Key == empty }
-		if c.mayLackAnyKey[queueInGroup{c.g.id, c.q.id}] && slices.ContainsFunc(c.op.Scan.Runs, hasEmpty) {
-			return empty
-		}
-		c.w.cover.QueueHiddenKeys++
-		return queue.AnyKey
+	case key != nil || isRecord || !note.present:
+		return queue.HashKey(key)
+	case note.absent && slices.ContainsFunc(c.op.Scan.Runs, hasNone):
+		return 0
 	}
-	return queue.HashKey(key)
+	c.w.cover.QueueHiddenKeys++
+	return queue.AnyKey
 }
 
 // busyKeys returns those of which no further message may start.
@@ -140,14 +137,15 @@ func (a *appliedOp) advanceKeys(q *queueModel) {
 	}
 }
 
-// checkOrder precedes the lease of a message. One that is ready has started already, so an earlier one may have joined its key since.
+// checkOrder precedes the lease of a message. Only one that has been taken before may pass an earlier one, which has joined its key since.
 func (c *queueChange) checkOrder(offset uint64, m *queuedMessage) {
 	if m.key == 0 {
 		return
 	}
+	isFirstTake := m.state == queue.Backlog || m.take == nil && c.g.imports.ended == 0 // An import forgets the takes.
 	for at, other := range c.q.all() {
 		stops := other.state == queue.Dead && c.q.order == queue.DeadStop
-		isAhead := at < offset && (other.state == queue.Backlog || other.state == queue.Waiting && m.state == queue.Backlog)
+		isAhead := at < offset && (other.state == queue.Backlog || other.state == queue.Waiting && isFirstTake)
 		if at != offset && (other.key == m.key || mayBeOneKey(other.key, m.key)) && (other.isInProgress() || isAhead || stops && m.state == queue.Backlog) {
 			c.fail("Q13", "offset %d is taken, although offset %d of its key is %+v", offset, at, *other)
 		}

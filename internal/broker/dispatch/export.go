@@ -183,7 +183,7 @@ func (e *export) read(c Caller, to *copier, listed queue.Result, bytes int) erro
 	}
 	for _, r := range got.Missing {
 		for offset := r.From; offset < r.To; offset++ {
-			to.add(&galgo.Record{Offset: offset, Tombstone: true}, &r)
+			to.add(&galgo.Record{Offset: offset, Tombstone: true}, &r, false)
 		}
 	}
 	switch e.from = listed.Next; {

@@ -1,9 +1,11 @@
 package dispatch
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"time"
 
 	"galgo"
@@ -23,7 +25,9 @@ type Copy struct {
 	Number   uint64
 	Records  batch.Batch
 	To       *metadata.Partition
-	// Follows is the previous copy with the same key, if any. This one must not be stored while that is yet to be sent again.
+	// Hidden means that the original may have had a key which its producer has not sent.
+	Hidden bool
+	// Follows is the previous copy that may have the same key, if any. This one must not be stored while that is yet to be sent again.
 	Follows *Copy
 	// Err says why the copy is not stored. If it is set already, there is nothing to send.
 	Err error
@@ -39,6 +43,7 @@ type copier struct {
 	epoch       uint64
 	now         time.Time
 	headersOnly bool
+	mayHideKeys bool
 
 	decoder record.Decoder
 	copies  []Copy
@@ -49,7 +54,7 @@ func newCopier(view *metadata.View, source Source, epoch uint64, now time.Time) 
 	stream, _ := view.Stream(galgo.NumericID(t.Stream))
 	return &copier{
 		source: source, topic: topicname.Of(stream.Name, t.Name, topicname.NewID(t.CreatedAt, t.Stream, t.ID)), epoch: epoch, now: now,
-		headersOnly: view.QueueSettings(source.Queue).DeadLetterHeadersOnly,
+		headersOnly: view.QueueSettings(source.Queue).DeadLetterHeadersOnly, mayHideKeys: t.Options.Configs.MayHideKeys(),
 	}
 }
 
@@ -61,11 +66,11 @@ func (c *copier) addMessage(m galgo.Message, dead *queue.Run) {
 			r.Headers[i].Name = "__dlq.errors.deliver.at"
 		}
 	}
-	c.add(&r, dead)
+	c.add(&r, dead, c.mayHideKeys && r.Key == nil && record.MayHideKey(m.ID))
 }
 
 // add gives a record the headers of Kafka's dead letters.
-func (c *copier) add(r *galgo.Record, dead *queue.Run) {
+func (c *copier) add(r *galgo.Record, dead *queue.Run, hidden bool) {
 	header := func(name string, value any) {
 		r.Headers = append(r.Headers, galgo.RecordHeader{Name: "__dlq.errors." + name, Value: fmt.Append(nil, value)})
 	}
@@ -85,8 +90,8 @@ func (c *copier) add(r *galgo.Record, dead *queue.Run) {
 	death := sha256.Sum256(fmt.Append(nil, c.source.Partition.Group, c.source.Partition.PurgeGeneration, r.Offset, dead.Time, cause))
 	q := c.source.Queue
 	source := sha256.Sum256(fmt.Append(nil, q.Stream, q.Topic, q.ID, q.CreatedAt, c.source.Partition.ID))
-	copied := Copy{Producer: partition.NewProducer(partition.ExportProducer, source[:]).ID, Number: binary.LittleEndian.Uint64(death[:]), key: string(r.Key), offset: r.Offset, diedAt: dead.Time}
-	if r.ID == (galgo.MessageID{}) { // It was a Kafka record, and must not pass for a message that hides its key.
+	copied := Copy{Producer: partition.NewProducer(partition.ExportProducer, source[:]).ID, Number: binary.LittleEndian.Uint64(death[:]), Hidden: hidden, key: string(r.Key), offset: r.Offset, diedAt: dead.Time}
+	if r.ID == (galgo.MessageID{}) && !hidden { // It was a Kafka record, and must not pass for a message that hides its key.
 		r.ID = record.OwnID(copied.Number, binary.LittleEndian.Uint64(death[8:]))
 	}
 	var m galgo.Message
@@ -98,15 +103,28 @@ func (c *copier) add(r *galgo.Record, dead *queue.Run) {
 
 // place gives each copy its partition. A retry finds the same one, and so is recognised, unless the target has changed.
 func (c *copier) place(by Caller, view *metadata.View, target *metadata.Topic) {
-	byKey, hash, last := view.ExportsByKey(c.source.Queue, target), target.Options.KeyHash, map[string]*Copy{}
-	if byKey {
-		hash = by.fetcher.KeyHash(by.ctx, view, target)
+	source, byKey, hash := view.TopicOfQueue(c.source.Queue), view.ExportsByKey(c.source.Queue, target), target.Options.KeyHash
+	if byKey && source.Partitions > 1 && source.Options.KeyHash != galgo.KeyHashCustom {
+		hash = by.fetcher.KeyHash(by.ctx, view, source) // The same producers are likely to send to both topics.
 	}
+	if byKey {
+		hash = by.fetcher.KeyHashes(by.ctx, view, target).Choose(hash)
+	}
+	anyHidden, last := slices.ContainsFunc(c.copies, func(copied Copy) bool { return copied.Hidden }), map[string]*Copy{}
 	for i := range c.copies {
 		copied, id := &c.copies[i], c.source.Partition.ID%target.Partitions
+		line := copied.key
+		if anyHidden {
+			line = ""
+		}
+		if copied.Hidden {
+			copied.Err = cmp.Or(copied.Err, view.CheckHiddenCopies(source, target))
+		}
 		if byKey && copied.key != "" {
 			id = hash.Partition([]byte(copied.key), target.Partitions)
-			copied.Follows, last[copied.key] = last[copied.key], copied
+		}
+		if byKey && (copied.key != "" || copied.Hidden) {
+			copied.Follows, last[line] = last[line], copied
 		}
 		copied.To, _ = view.Partition(target, id)
 	}

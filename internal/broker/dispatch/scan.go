@@ -149,13 +149,10 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 	}
 	found.runsMax = min(max(int(scannedRunsMax-s.scannedRuns.Load())/4, scanRunsMin), queue.ScanRunsMax)
 	r.holdRuns(found.runsMax)
-	if found.ordered {
-		found.checkedSince = r.source.Queue.CreatedAt
-	}
 	r.fetcher.LacksCold = false
 	code := r.readNew(&found, wanted, stats, ahead == 0 && r.status.Available == 0 && r.scanFailure == galgo.CodeOK)
 	if found.To > found.From {
-		r.orderHiddenKeys(&found)
+		r.confirmHiddenKeys(&found)
 		op.Scan = found.Scan
 	}
 	r.holdRuns(len(op.Scan.Runs))
@@ -260,8 +257,6 @@ type scanner struct {
 	runsMax    int
 	backlogMax uint64 // messages
 
-	checkedSince uint64 // when an ordered queue was created, in µs
-
 	// Neighbours often have the same time of delivery.
 	lastHeader []byte
 	lastRun    queue.Run
@@ -281,7 +276,7 @@ func (s *scanner) addMessages(m *fetch.Messages) {
 			}
 			key := s.hashOf(s.parsed.Key)
 			if s.ordered && key == 0 && record.MayHideKey(it.Frame().ID()) {
-				key = s.doubtOf(b)
+				key = queue.AnyKey
 			}
 			s.add(b.BaseOffset()+uint64(it.Frame().OffsetDelta()), 1, key, s.header.In(headers))
 		}

@@ -28,8 +28,7 @@ type jobPlacement struct {
 
 type checkedRange struct {
 	from, below uint64
-	// These enclose the messages whose senders may hide keys: those without a key, and those with one.
-	hidden, shown offsetRange
+	hidden      offsetRange // encloses the messages that may hide a key, if their topic does
 }
 
 type offsetRange struct{ from, below uint64 }
@@ -44,12 +43,8 @@ func (r *offsetRange) add(offset uint64) {
 func (r offsetRange) meets(from, below uint64) bool { return r.from < below && from < r.below }
 
 func (c *checkedRange) note(offset uint64, id galgo.MessageID, key []byte) {
-	switch {
-	case !record.MayHideKey(id):
-	case key == nil:
+	if key == nil && record.MayHideKey(id) {
 		c.hidden.add(offset)
-	default:
-		c.shown.add(offset)
 	}
 }
 
@@ -61,8 +56,6 @@ type JobKeys struct {
 	// Hidden means that a job has no key, and may be from one of Iggy's SDKs. HiddenAt is the last such job.
 	Hidden   bool
 	HiddenAt uint64
-	// Shown means that a job has a key, although its sender cannot be told from those SDKs either.
-	Shown bool
 }
 
 // FindMisplaced continues the search for a job whose key has another partition under a hash. It checks no permission.
@@ -77,6 +70,6 @@ func (f *Fetcher) FindMisplaced(ctx context.Context, t *metadata.Topic, hash gal
 	checked.below, found.Ended = c.read(ctx, p, checked.below, end, func([]byte, bool) {})
 	f.service.jobKeys.Set(at, checked)
 	found.Offset, found.Misplaced = checked.below, c.Mixed && checked.below < end
-	found.Hidden, found.HiddenAt, found.Shown = checked.hidden.meets(jobs.From, end), checked.hidden.below-1, checked.shown.meets(jobs.From, end)
+	found.Hidden, found.HiddenAt = t.Options.Configs.MayHideKeys() && checked.hidden.meets(jobs.From, end), checked.hidden.below-1
 	return found
 }

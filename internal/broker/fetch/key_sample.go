@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -86,9 +87,17 @@ type cachedSample struct {
 // KeyHash returns the hash by which galgo places keys in a topic. That is its option, unless that is not settled, and the newest
 // keys all have another hash. It checks no permission.
 func (f *Fetcher) KeyHash(ctx context.Context, view *metadata.View, t *metadata.Topic) galgo.KeyHash {
-	own, clock, samples := t.Options.KeyHash, f.service.cfg.Clock, &f.service.samples
+	return f.KeyHashes(ctx, view, t).Choose(t.Options.KeyHash)
+}
+
+// KeyHashes returns the hashes by which galgo could place keys in a topic. It checks no permission.
+func (f *Fetcher) KeyHashes(ctx context.Context, view *metadata.View, t *metadata.Topic) schema.KeyHashes {
+	own, clock, samples := schema.OnlyKeyHash(t.Options.KeyHash), f.service.cfg.Clock, &f.service.samples
 	first, _ := view.Partition(t, 0)
-	if _, settled := t.Options.SettledHashes(); settled || t.Partitions < 2 || own == galgo.KeyHashCustom || view.IsRestoring(t) {
+	switch hashes, settled := t.Options.SettledHashes(); {
+	case settled:
+		return hashes
+	case t.Partitions < 2 || t.Options.KeyHash == galgo.KeyHashCustom || view.IsRestoring(t):
 		return own
 	}
 	last, now := samples.Get(first.Group), clock.Now()
@@ -96,7 +105,7 @@ func (f *Fetcher) KeyHash(ctx context.Context, view *metadata.View, t *metadata.
 		last = cachedSample{}
 	}
 	if now.Before(last.validUntil) {
-		return last.Fitting.Choose(own)
+		return cmp.Or(last.Fitting, own)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -116,5 +125,5 @@ func (f *Fetcher) KeyHash(ctx context.Context, view *metadata.View, t *metadata.
 		next.validUntil = now.Add(sampleAge)
 	}
 	samples.Set(first.Group, next)
-	return next.Fitting.Choose(own)
+	return cmp.Or(next.Fitting, own)
 }

@@ -96,7 +96,7 @@ const (
 	OperationGroupBatch Operation = 117
 	// OperationMirror changes a mirror, or what it has copied.
 	OperationMirror Operation = 118
-	// OperationSettleKeys records which hashes the keys of a topic with an ordered queue agree with.
+	// OperationSettleKeys records which hashes the keys of a topic with an ordered queue agree with, or that a topic may hide keys.
 	OperationSettleKeys Operation = 119
 )
 

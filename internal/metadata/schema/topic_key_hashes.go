@@ -3,6 +3,7 @@ package schema
 import (
 	"maps"
 	"strconv"
+	"strings"
 
 	"galgo"
 )
@@ -11,13 +12,8 @@ import (
 // a topic's keys narrow the set down one by one. As long as one hash is left, no key has two partitions. The bits are stored.
 type KeyHashes uint8
 
-const (
-	// AllKeyHashes are those that galgo can compute.
-	AllKeyHashes KeyHashes = 1<<galgo.KeyHashCustom - 1
-	// HiddenKeys is no hash. It says that some producers hash keys which they do not send, so that ordered queues must take
-	// a message without a key for one that may have any.
-	HiddenKeys KeyHashes = 1 << 7
-)
+// AllKeyHashes are those that galgo can compute.
+const AllKeyHashes KeyHashes = 1<<galgo.KeyHashCustom - 1
 
 // OnlyKeyHash returns the set of one hash.
 func OnlyKeyHash(h galgo.KeyHash) KeyHashes { return 1 << h }
@@ -39,10 +35,8 @@ func (s KeyHashes) Fitting(key []byte, partition, count uint32) KeyHashes {
 	return s
 }
 
-// WithHiddenKeys returns what is left of the set by a message whose key one of Iggy's SDKs may have hashed and not sent.
-func (s KeyHashes) WithHiddenKeys() KeyHashes {
-	return s&OnlyKeyHash(galgo.KeyHashIggy) | HiddenKeys
-}
+// FittingHidden is Fitting for a message whose key one of Iggy's SDKs may have hashed and not sent.
+func (s KeyHashes) FittingHidden() KeyHashes { return s & OnlyKeyHash(galgo.KeyHashIggy) }
 
 // Choose returns a hash of the set. That is the preferred one if the set has it, or is empty.
 func (s KeyHashes) Choose(preferred galgo.KeyHash) galgo.KeyHash {
@@ -87,6 +81,27 @@ func (o TopicOptions) WithoutSettledHashes() TopicOptions {
 	delete(configs, noteKeyHashes)
 	o.Configs = NewTopicConfigs(configs)
 	return o
+}
+
+// MayHideKeys reports whether a topic may have messages whose keys one of Iggy's SDKs has hashed and not sent. In any other topic,
+// a message without a key has never had one. Each send of those SDKs asks, so it does not parse the configs.
+func (k TopicConfigs) MayHideKeys() bool {
+	return strings.Contains(string(k), noteHiddenKeys+"=true\n")
+}
+
+// WithHiddenKeys returns options with MayHideKeys. Nothing undoes that, because a queue can go back to any message.
+func (o TopicOptions) WithHiddenKeys() TopicOptions {
+	o.Configs = o.Configs.with(noteHiddenKeys, "true").withRoom()
+	return o
+}
+
+// WithUnknownSenders returns the options of a topic that has got messages before Level7, when nobody has noted hidden keys.
+// The topics that Iggy's SDKs create have their hash.
+func (o TopicOptions) WithUnknownSenders() TopicOptions {
+	if o.normalized || o.KeyHash != galgo.KeyHashIggy {
+		return o
+	}
+	return o.WithHiddenKeys()
 }
 
 // DeclaringHash returns the options as they replace old ones. A hash that an update has chosen is settled, whatever the

@@ -15,7 +15,7 @@ func TestLibrdkafkasHashIsCRC32(t *testing.T) {
 }
 
 func TestSettledHashesSurviveTheirEncoding(t *testing.T) {
-	for _, want := range []KeyHashes{AllKeyHashes, OnlyKeyHash(galgo.KeyHashLibrdkafka), OnlyKeyHash(galgo.KeyHashIggy) | HiddenKeys} {
+	for _, want := range []KeyHashes{AllKeyHashes, OnlyKeyHash(galgo.KeyHashLibrdkafka), OnlyKeyHash(galgo.KeyHashIggy)} {
 		o := DefaultTopicOptions().WithSettledHashes(want)
 		decoded, _, err := DecodeTopicOptionsState(o.AppendState(nil))
 		if got, settled := decoded.SettledHashes(); err != nil || decoded != o || !settled || got != want || !got.Has(o.KeyHash) {

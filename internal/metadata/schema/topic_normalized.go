@@ -14,10 +14,10 @@ import (
 // noteOverfull gives a topic room for normalizedMax more, because what the server adds cannot fail where the configs are full.
 const noteOverfull = notePrefix + "overfull"
 
-// normalizedMax is the most bytes that Normalized, KeepingUnread, WithSettledHashes and WithKeyMoves add to the configs.
+// normalizedMax is the most bytes that Normalized, KeepingUnread and the notes about keys add to the configs.
 var normalizedMax = len(NewTopicConfigs(map[string]string{
 	ConfigRetentionMs: longest, ConfigRetentionBytes: "-1", ConfigCleanupPolicy: "delete", ConfigCompression: "gzip", noteOverfull: "true", noteKeyHashes: "255",
-	noteKeyMoves: "4294967295/2",
+	noteKeyMoves: "4294967295/2", noteHiddenKeys: "true",
 }).withKept(ConfigKeepUnread))
 
 func (k TopicConfigs) withRoom() TopicConfigs {

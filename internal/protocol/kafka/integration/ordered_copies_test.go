@@ -22,7 +22,12 @@ func (k keyedTopic) sendDeadLetters(topic string, jobs int, o client.QueueOption
 		k.producer.Produce(ctx, &kgo.Record{Topic: topic, Key: nthKey(i % keyedKeys), Value: fmt.Append(nil, i)}, nil)
 	}
 	k.ok(k.producer.Flush(ctx))
-	_, err = queue.Create(ctx, client.Beginning(), o)
+	k.rejectAll(queue, jobs, o)
+}
+
+func (k keyedTopic) rejectAll(queue client.Queue, jobs int, o client.QueueOptions) {
+	ctx := k.t.Context()
+	_, err := queue.Create(ctx, client.Beginning(), o)
 	k.ok(err)
 	k.until("all jobs are dead", func() bool {
 		got, err := queue.Receive(ctx, client.ReceiveOptions{Max: jobs})
@@ -64,6 +69,71 @@ func TestAnOrderedQueueTakesOnDeadLetters(t *testing.T) {
 	k.awaitStored(keyedKeys)
 	k.is(k.ordered().sendKeys(galgo.KeyHashKafka), "0")
 	k.stored()
+}
+
+// source creates the topic orders, and returns a queue for it.
+func (k keyedTopic) source(partitions uint32) client.Queue {
+	_, err := k.own.Admin().CreateTopic(k.t.Context(), client.TopicSpec{Name: "orders", Partitions: partitions})
+	k.ok(err)
+	return k.own.Queue("orders", "work")
+}
+
+func TestAnEmptyDeadLetterTopicTakesTheHashOfItsSource(t *testing.T) {
+	t.Parallel()
+	k := newKeyedTopic(t).ordered()
+	queue := k.source(2)
+	for i := range keyedKeys {
+		r := &kgo.Record{Topic: "orders", Key: nthKey(i), Value: nthKey(i), Partition: int32(galgo.KeyHashLibrdkafka.Partition(nthKey(i), 2))}
+		k.ok(k.producer.ProduceSync(t.Context(), r).FirstErr())
+	}
+	k.rejectAll(queue, keyedKeys, client.QueueOptions{Ordered: new(true), DeadLetterTopic: new("t")})
+	k.awaitStored(keyedKeys)
+	k.is(k.sendKeys(galgo.KeyHashLibrdkafka), "0")
+}
+
+func TestCopiesKeepTheirKeysHidden(t *testing.T) {
+	t.Parallel()
+	k := newKeyedTopic(t).ordered()
+	queue := k.source(2 * keyedPartitions)
+	k.sdk("orders").hideKeysIn(2 * keyedPartitions)
+	k.rejectAll(queue, keyedKeys, client.QueueOptions{DeadLetterTopic: new("t")})
+	k.awaitStored(keyedKeys)
+	k.is(k.sendKeys(galgo.KeyHashKafka), differing(galgo.KeyHashKafka, galgo.KeyHashIggy))
+	got, err := k.queue().Receive(t.Context(), client.ReceiveOptions{Max: keyedKeys})
+	k.ok(err)
+	k.is(len(got) <= keyedPartitions, "true")
+	for _, job := range got {
+		k.is(job.Partition, fmt.Sprint(galgo.KeyPartition(job.Value, keyedPartitions)))
+	}
+}
+
+func TestCopiesWithHiddenKeysAreRefusedWhereTheyWouldLoseTheirOrder(t *testing.T) {
+	t.Parallel()
+	for name, partitions := range map[string]uint32{"other partitions": 2, "another hash": keyedPartitions} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			k, stored := newKeyedTopic(t), 0
+			queue, exporting := k.source(partitions), client.QueueOptions{DeadLetterTopic: new("t")}
+			_, err := queue.Create(t.Context(), client.Beginning(), exporting)
+			k.ok(err)
+			k.ordered()
+			k.sdk("orders").hideKeysIn(partitions)
+			if partitions == keyedPartitions {
+				k.is(k.sendKeys(galgo.KeyHashKafka), "0")
+				stored = keyedKeys
+			} else {
+				_, err = k.own.Queue("orders", "second").Create(t.Context(), client.Beginning(), exporting)
+				k.refuses(err, galgo.CodeInvalidOptionValue)
+			}
+			k.until("a job is dead", func() bool {
+				got, err := queue.Receive(t.Context(), client.ReceiveOptions{Max: 1})
+				k.ok(errors.Join(err, queue.Acknowledge(t.Context(), client.AckAll(got, client.AckReject))))
+				return len(got) > 0
+			})
+			k.awaitProblem("queue_export_failed", true)
+			k.is(len(k.stored()), fmt.Sprint(stored))
+		})
+	}
 }
 
 func TestKafkasConfigKeepsKafkasPartitionForCopiesUnlessTheyNeedOrder(t *testing.T) {

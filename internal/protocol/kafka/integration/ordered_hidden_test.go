@@ -1,7 +1,10 @@
 package integration
 
 import (
+	"crypto/rand"
 	"fmt"
+	"io"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -10,19 +13,77 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/record"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // sdkID is an id that neither galgo nor a Kafka client has made.
 var sdkID = galgo.MessageID{1, 2, 3, 4, 5, 6, 7, 8}
 
-// hideKeys stores a job for each key as Iggy's SDKs do.
-func (k keyedTopic) hideKeys() {
+// sdk is a connection to a topic that behaves like one of Iggy's SDKs.
+type sdk struct {
+	keyedTopic
+	conn   net.Conn
+	header wire.RequestHeader
+	topic  string
+}
+
+func (k keyedTopic) sdk(topic string) *sdk {
+	conn, err := net.Dial("tcp", k.Node.Node.Node.Addr().String())
+	k.ok(err)
+	k.t.Cleanup(func() { conn.Close() })
+	s := &sdk{keyedTopic: k, conn: conn, topic: topic}
+	rand.Read(s.header.Client[:])
+	reply, err := s.call(wire.OperationRegister, wire.RegisterRequest{
+		Client: wire.ClientVersion{Protocol: wire.VersionCurrent, SDKName: "test", SDKVersion: "1"}, Password: &wire.PasswordLogin{Username: "iggy", Password: "iggy"},
+	}.Append(nil))
+	k.ok(err)
+	_, reply, err = schema.SplitResult(reply)
+	k.ok(err)
+	registered, err := wire.DecodeRegisterReply(reply)
+	k.ok(err)
+	s.header.Session = registered.Session
+	return s
+}
+
+func (s *sdk) call(op wire.Operation, body []byte) ([]byte, error) {
+	s.header.Operation = op
+	_, err := s.conn.Write(s.header.AppendFrame(nil, body))
+	s.ok(err)
+	s.header.Request++
+	head := make([]byte, wire.HeaderSize)
+	_, err = io.ReadFull(s.conn, head)
+	s.ok(err)
+	reply, err := wire.DecodeReplyHeader(head)
+	s.ok(err)
+	body = make([]byte, reply.Size-wire.HeaderSize)
+	_, err = io.ReadFull(s.conn, body)
+	s.ok(err)
+	if reply.Status != 0 {
+		return nil, &galgo.Error{Code: galgo.Code(reply.Status)}
+	}
+	return body, nil
+}
+
+func (s *sdk) send(partition uint32, messages ...galgo.Message) error {
+	records, err := batch.Append(nil, messages)
+	s.ok(err)
+	_, err = s.call(wire.OperationSendMessages, wire.SendMessagesRequest{
+		Stream: kafkaStream, Topic: galgo.NamedID(s.topic), Partitioning: galgo.ToPartition(partition), MessagesCount: uint32(len(messages)), Batch: records,
+	}.Append(nil))
+	return err
+}
+
+// hideKeysIn stores a job for each key, which is only its value.
+func (s *sdk) hideKeysIn(partitions uint32) {
 	for i := range keyedKeys {
-		to := galgo.ToPartition(galgo.KeyPartition(nthKey(i), keyedPartitions))
-		_, err := k.own.SendMessages(k.t.Context(), kafkaStream, topicT, to, []galgo.Message{{ID: sdkID, Payload: nthKey(i)}})
-		k.ok(err)
+		s.ok(s.send(galgo.KeyPartition(nthKey(i), partitions), galgo.Message{ID: sdkID, Timestamp: 1, Payload: nthKey(i)}))
 	}
 }
+
+func (k keyedTopic) hideKeys() { k.sdk("t").hideKeysIn(keyedPartitions) }
 
 func TestNoJobOvertakesABacklogWithHiddenKeys(t *testing.T) {
 	t.Parallel()
@@ -64,7 +125,7 @@ func TestAnOrderedQueueTakesOnNoHiddenKeysBesideThoseOfAnotherHash(t *testing.T)
 	t.Parallel()
 	k := newKeyedTopic(t)
 	k.is(k.sendKeys(galgo.KeyHashKafka), "0")
-	_, err := k.own.SendMessages(t.Context(), kafkaStream, topicT, galgo.ByKey(nthKey(0)), []galgo.Message{{Payload: []byte("1")}})
+	_, err := k.own.SendMessages(t.Context(), kafkaStream, topicT, galgo.ByKey(nthKey(0)), []galgo.Message{{ID: sdkID, Payload: []byte("1")}})
 	k.ok(err)
 	k.hideKeys()
 	_, err = k.queue().Create(t.Context(), client.Beginning(), client.QueueOptions{Ordered: new(true)})
@@ -83,11 +144,11 @@ func TestJobsWithoutKeysHoldUpNoSenderThatShowsItsKeys(t *testing.T) {
 		},
 		"http":   func(k keyedTopic) { k.Do("POST /v1/topics/t/payloads", "1").Want(http.StatusOK) },
 		"writer": func(k keyedTopic) { write(k, galgo.Record{Value: []byte("1")}) },
-		"own ids": func(k keyedTopic) {
+		"own id": func(k keyedTopic) { write(k, galgo.Record{ID: sdkID, Value: []byte("1")}) },
+		"after an SDK that shows its key": func(k keyedTopic) {
+			shown := record.WithKey([]galgo.Message{{ID: sdkID, Timestamp: 1, Payload: []byte("1")}}, nthKey(0))
+			k.ok(k.sdk("t").send(galgo.KeyHashKafka.Partition(nthKey(0), keyedPartitions), shown...))
 			write(k, galgo.Record{ID: sdkID, Value: []byte("1")})
-			for i := range keyedKeys {
-				write(k, galgo.Record{ID: sdkID, Key: nthKey(i), Value: []byte("1")})
-			}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -103,6 +164,18 @@ func TestJobsWithoutKeysHoldUpNoSenderThatShowsItsKeys(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestARefusedSendOfAnSDKLeavesNoTrace(t *testing.T) {
+	t.Parallel()
+	k, ctx := newKeyedTopic(t), t.Context()
+	k.is(k.sendKeys(galgo.KeyHashKafka), "0")
+	k.ok(client.NewWriter(k.own, client.WriterConfig{Topic: "t"}).Write(ctx, galgo.Record{ID: sdkID, Value: []byte("1")}))
+	_, err := k.queue().Create(ctx, client.End(), client.QueueOptions{Ordered: new(true)})
+	k.ok(err)
+	k.refuses(k.sdk("t").send(0, galgo.Message{ID: sdkID, Timestamp: 1, Payload: []byte("1")}), galgo.CodeKeyMisplaced)
+	_, err = k.queue().Seek(ctx, client.QueueSeek{To: client.Beginning()})
+	k.ok(err)
 }
 
 func TestAProducerStoresItsKeyForAnOrderedQueue(t *testing.T) {

@@ -404,11 +404,8 @@ func TestASeekTakesOneHashForAllPartitions(t *testing.T) {
 func TestABacklogThatMayHideItsKeysRunsOneJobAtATime(t *testing.T) {
 	t.Parallel()
 	k, ctx := newKeyedTopic(t), t.Context()
-	unkeyed := func(partition uint32) {
-		_, err := k.own.SendMessages(ctx, kafkaStream, topicT, galgo.ToPartition(partition), []galgo.Message{{ID: sdkID, Payload: []byte("1")}, {ID: sdkID, Payload: []byte("2")}})
-		k.ok(err)
-	}
-	unkeyed(0)
+	hidden := galgo.Message{ID: sdkID, Timestamp: 1, Payload: []byte("1")}
+	k.ok(k.sdk("t").send(0, hidden, hidden))
 	k.ok(k.producer.ProduceSync(ctx, &kgo.Record{Value: []byte("1"), Partition: 1}, &kgo.Record{Value: []byte("2"), Partition: 1}).FirstErr())
 	_, err := k.own.SendMessages(ctx, kafkaStream, topicT, galgo.ToPartition(2), []galgo.Message{{Payload: []byte("1")}, {Payload: []byte("2")}})
 	k.ok(err)
