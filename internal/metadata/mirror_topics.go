@@ -54,8 +54,8 @@ func (v *View) PlanMirroredTopic(mirror uint64, source SourceTopic, d Defaults) 
 		return nil, nil, withCode(err)
 	}
 	sameTier := c.From.Configs.LocalRetention() == c.To.Configs.LocalRetention() && c.From.Configs.MirrorSetsTier() == c.To.Configs.MirrorSetsTier()
-	sameProtection := c.From.Configs.IsProtectedAtSource() == c.To.Configs.IsProtectedAtSource()
-	if c.Topic.Added > 0 && len(c.Epochs) == 0 && !mirrors.Overwrites(&c.From, &c.To, v.s.level) && sameTier && sameProtection {
+	sameNotes := c.From.Configs.IsProtectedAtSource() == c.To.Configs.IsProtectedAtSource() && c.From.HasLostSenders() == c.To.HasLostSenders()
+	if c.Topic.Added > 0 && len(c.Epochs) == 0 && !mirrors.Overwrites(&c.From, &c.To, v.s.level) && sameTier && sameNotes {
 		return nil, omitted, nil
 	}
 	m, _ := v.s.mirrors.Get(mirror)

@@ -44,6 +44,7 @@ type copier struct {
 	now         time.Time
 	headersOnly bool
 	mayHideKeys bool
+	lostSenders bool
 
 	decoder record.Decoder
 	copies  []Copy
@@ -54,7 +55,7 @@ func newCopier(view *metadata.View, source Source, epoch uint64, now time.Time) 
 	stream, _ := view.Stream(galgo.NumericID(t.Stream))
 	return &copier{
 		source: source, topic: topicname.Of(stream.Name, t.Name, topicname.NewID(t.CreatedAt, t.Stream, t.ID)), epoch: epoch, now: now,
-		headersOnly: view.QueueSettings(source.Queue).DeadLetterHeadersOnly, mayHideKeys: t.Options.Configs.MayHideKeys(),
+		headersOnly: view.QueueSettings(source.Queue).DeadLetterHeadersOnly, mayHideKeys: t.Options.Configs.MayHideKeys(), lostSenders: t.Options.HasLostSenders(),
 	}
 }
 
@@ -66,7 +67,7 @@ func (c *copier) addMessage(m galgo.Message, dead *queue.Run) {
 			r.Headers[i].Name = "__dlq.errors.deliver.at"
 		}
 	}
-	c.add(&r, dead, c.mayHideKeys && r.Key == nil && record.MayHideKey(m.ID))
+	c.add(&r, dead, c.mayHideKeys && r.Key == nil && (c.lostSenders || record.MayHideKey(m.ID)))
 }
 
 // add gives a record the headers of Kafka's dead letters.

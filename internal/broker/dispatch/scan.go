@@ -144,6 +144,10 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 		return
 	}
 	found := scanner{Scan: queue.Scan{From: r.status.Next, To: r.status.Next}, ordered: r.settings.Ordered, backlogMax: queue.End}
+	if found.ordered {
+		t, exists := r.fetcher.View().TopicOf(r.source.Partition)
+		found.lostSenders = exists && t.Options.HasLostSenders()
+	}
 	if r.isTight(stats) {
 		found.backlogMax = max(wanted, asked, lookaheadTight)
 	}
@@ -257,6 +261,8 @@ type scanner struct {
 	runsMax    int
 	backlogMax uint64 // messages
 
+	lostSenders bool // see schema.TopicOptions.HasLostSenders
+
 	// Neighbours often have the same time of delivery.
 	lastHeader []byte
 	lastRun    queue.Run
@@ -275,7 +281,7 @@ func (s *scanner) addMessages(m *fetch.Messages) {
 				s.parsed.Read(headers)
 			}
 			key := s.hashOf(s.parsed.Key)
-			if s.ordered && key == 0 && record.MayHideKey(it.Frame().ID()) {
+			if s.ordered && key == 0 && (s.lostSenders || record.MayHideKey(it.Frame().ID())) {
 				key = queue.AnyKey
 			}
 			s.add(b.BaseOffset()+uint64(it.Frame().OffsetDelta()), 1, key, s.header.In(headers))

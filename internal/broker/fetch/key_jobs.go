@@ -29,6 +29,7 @@ type jobPlacement struct {
 type checkedRange struct {
 	from, below uint64
 	hidden      offsetRange // encloses the messages that may hide a key, if their topic does
+	lostSenders bool        // see schema.TopicOptions.HasLostSenders
 }
 
 type offsetRange struct{ from, below uint64 }
@@ -43,7 +44,7 @@ func (r *offsetRange) add(offset uint64) {
 func (r offsetRange) meets(from, below uint64) bool { return r.from < below && from < r.below }
 
 func (c *checkedRange) note(offset uint64, id galgo.MessageID, key []byte) {
-	if key == nil && record.MayHideKey(id) {
+	if key == nil && (c.lostSenders || record.MayHideKey(id)) {
 		c.hidden.add(offset)
 	}
 }
@@ -63,8 +64,9 @@ func (f *Fetcher) FindMisplaced(ctx context.Context, t *metadata.Topic, hash gal
 	p, end := jobs.Partition, cmp.Or(jobs.Below, noEnd)
 	at := jobPlacement{placement{p.Group, p.PurgeGeneration, t.Partitions, hash}, jobs.Epoch}
 	checked := f.service.jobKeys.Get(at)
-	if jobs.From < checked.from || jobs.From > checked.below {
-		checked = checkedRange{from: jobs.From, below: jobs.From}
+	lostSenders := t.Options.HasLostSenders()
+	if jobs.From < checked.from || jobs.From > checked.below || lostSenders != checked.lostSenders {
+		checked = checkedRange{from: jobs.From, below: jobs.From, lostSenders: lostSenders}
 	}
 	c := keyChecker{KeyCheck: KeyCheck{Partitions: t.Partitions, KeyHash: hash}, fetcher: f, topic: t, left: keyCheckBytes, jobs: &checked}
 	checked.below, found.Ended = c.read(ctx, p, checked.below, end, func([]byte, bool) {})

@@ -18,7 +18,10 @@ import (
 // So no default here, present or future, can shorten its retention.
 
 // NativeOptions are the options without a Kafka config that a galgo source lists among the configs, if a mirror asks.
-var NativeOptions = []string{galgo.OptionCompressionAlgorithm, galgo.OptionEnforceFsync, galgo.OptionKeyHash, galgo.OptionPartitionResizePolicy, galgo.OptionProtected}
+var NativeOptions = []string{galgo.OptionCompressionAlgorithm, galgo.OptionEnforceFsync, galgo.OptionKeyHash, galgo.OptionPartitionResizePolicy, galgo.OptionProtected, HiddenKeys}
+
+// HiddenKeys is the name under which a source lists schema.TopicConfigs.MayHideKeys. One of 0.5.0 does not know that.
+const HiddenKeys = "hidden_keys"
 
 // isAboutStorage reports whether a config belongs to this cluster, whose replicas and store are not those of the source.
 func isAboutStorage(name string) bool {
@@ -132,6 +135,9 @@ func (t *Translation) Follow(o schema.TopicOptions, partitions uint32) (_ schema
 		block = schema.AppendOption(block, galgo.OptionLocalRetention, galgo.StringValue(t.LocalRetention))
 	}
 	o, err = o.Edited(partitions, func(o schema.TopicOptions) (schema.TopicOptions, error) { return o.Update(block) })
+	if o.KeyHash == galgo.KeyHashIggy && t.Values[HiddenKeys] != "false" && t.Level.Has(schema.SettledKeys) {
+		o = o.CopyingHiddenKeys()
+	}
 	return o, omitted, err
 }
 

@@ -86,13 +86,29 @@ func (o TopicOptions) WithoutSettledHashes() TopicOptions {
 // MayHideKeys reports whether a topic may have messages whose keys one of Iggy's SDKs has hashed and not sent. In any other topic,
 // a message without a key has never had one. Each send of those SDKs asks, so it does not parse the configs.
 func (k TopicConfigs) MayHideKeys() bool {
-	return strings.Contains(string(k), noteHiddenKeys+"=true\n")
+	return strings.Contains(string(k), noteHiddenKeys+"=")
 }
 
 // WithHiddenKeys returns options with MayHideKeys. Nothing undoes that, because a queue can go back to any message.
 func (o TopicOptions) WithHiddenKeys() TopicOptions {
-	o.Configs = o.Configs.with(noteHiddenKeys, "true").withRoom()
+	if !o.Configs.MayHideKeys() {
+		o.Configs = o.Configs.with(noteHiddenKeys, "true").withRoom()
+	}
 	return o
+}
+
+// hiddenInCopy is the value of noteHiddenKeys in a mirror's copy.
+const hiddenInCopy = "copy"
+
+// CopyingHiddenKeys is WithHiddenKeys for a mirror, which stores all messages as Kafka's records.
+func (o TopicOptions) CopyingHiddenKeys() TopicOptions {
+	o.Configs = o.Configs.with(noteHiddenKeys, hiddenInCopy).withRoom()
+	return o
+}
+
+// HasLostSenders reports whether any message without a key may hide one, whatever its id says of its sender.
+func (o *TopicOptions) HasLostSenders() bool {
+	return o.KeyHash == galgo.KeyHashIggy && o.Configs.Get(noteHiddenKeys) == hiddenInCopy
 }
 
 // WithUnknownSenders returns the options of a topic that has got messages before Level7, when nobody has noted hidden keys.

@@ -9,6 +9,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/topics"
+	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/gaps"
 )
@@ -30,7 +31,7 @@ func isFromMirror(tags *kmsg.Tags) (tagged bool) {
 
 // withNativeOptions adds mirrors.NativeOptions to the configs of a topic, and makes them keep as much as its native limits do.
 // Other clients must not get these names, because Kafka would reject a copy of them.
-func withNativeOptions(r *request, name string, configs []describedConfig, withProtection bool) []describedConfig {
+func withNativeOptions(r *request, name string, configs []describedConfig, withNotes bool) []describedConfig {
 	e, code := r.lookUp(name, [16]byte{})
 	if code != galgo.CodeOK {
 		return configs
@@ -43,7 +44,8 @@ func withNativeOptions(r *request, name string, configs []describedConfig, withP
 	put(galgo.OptionKeyHash, o.KeyHash.String())
 	put(galgo.OptionCompressionAlgorithm, o.Compression.String())
 	put(galgo.OptionEnforceFsync, strconv.FormatBool(o.EnforceFsync))
-	if withProtection {
+	if withNotes {
+		put(mirrors.HiddenKeys, strconv.FormatBool(o.WithUnknownSenders().Configs.MayHideKeys()))
 		put(galgo.OptionProtected, strconv.FormatBool(o.Configs.Protected()))
 	}
 	if o.FixedPartitions {

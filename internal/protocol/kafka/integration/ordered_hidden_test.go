@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -17,6 +18,7 @@ import (
 	"galgo/internal/message/record"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/protocol/kafka/kafkatest"
 )
 
 // sdkID is an id that neither galgo nor a Kafka client has made.
@@ -187,4 +189,44 @@ func TestAProducerStoresItsKeyForAnOrderedQueue(t *testing.T) {
 	k.ok(err)
 	k.ok(p.Close(t.Context()))
 	k.is(string(k.stored()[0].Key), string(nthKey(0)))
+}
+
+func TestAStandbyKeepsTheOrderOfHiddenKeys(t *testing.T) {
+	t.Parallel()
+	k, ctx := newKeyedTopic(t), t.Context()
+	_, err := k.queue().Create(ctx, client.Beginning(), client.QueueOptions{Ordered: new(true)})
+	k.ok(err)
+	k.hideKeys()
+	standby := kafkatest.Start(t).Client()
+	_, err = standby.Admin().CreateMirror(ctx, client.MirrorRequest{
+		Name: "m", Credentials: &client.MirrorCredentials{Username: "iggy", Password: "iggy"},
+		MirrorSettings: client.MirrorSettings{Brokers: []string{k.Node.Addr}, Security: client.MirrorSecurity{Mechanism: "PLAIN"}},
+	})
+	k.ok(err)
+	created := time.Now()
+	k.until("the copy is complete", func() bool {
+		m, err := standby.Admin().Mirror(ctx, "m")
+		k.ok(err)
+		return m.CompleteAt.After(created) && m.ConsistentAt.After(created)
+	})
+	k.until("the standby has taken over", func() bool {
+		p, err := standby.Admin().PromoteMirror(ctx, client.PromoteRequest{MirrorTopics: client.MirrorTopics{Name: "m"}, Lost: true})
+		k.ok(err)
+		return p.Done
+	})
+
+	running := map[uint32]int{}
+	k.until("a job of each partition runs", func() bool {
+		got, err := standby.Queue("t", "work").Receive(ctx, client.ReceiveOptions{Max: keyedKeys, Lease: time.Hour})
+		k.ok(err)
+		for _, job := range got {
+			running[job.Partition]++
+		}
+		return len(running) == keyedPartitions
+	})
+	for partition, count := range running {
+		if count != 1 {
+			t.Errorf("%d jobs of partition %d run at once, although they may have the same key", count, partition)
+		}
+	}
 }
