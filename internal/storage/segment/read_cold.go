@@ -165,6 +165,9 @@ func cutCold(batches []byte, offset uint64) (batch.Batch, recordHead, error) {
 // read of a file does, so that a client which leaves its response unread holds no memory of the cache.
 func (p *Plan) readBlock(s *span, r *Reply) (full, finished bool, _ error) {
 	block := &p.cold.block
+	if len(block.Batches) == 0 { // To take it for finished would skip its messages.
+		return false, false, ErrStale
+	}
 	var window []byte
 	for at, offset := 0, block.First; at < len(block.Batches); {
 		if full || block.Position+uint64(at) >= s.end || offset >= p.limit {

@@ -60,9 +60,13 @@ func (c *Cache) keep(e *entry, l *load) {
 		e.state = unreadable
 	default:
 		e.state = absent
+		delete(c.kept, e.key) // under the same lock, or a poll would find an entry that has neither bytes nor an error
 	}
+	isKept := e.state != absent
 	c.mu.Unlock()
-	c.expire(e, now)
+	if isKept {
+		c.expire(e, now)
+	}
 	for _, wake := range woken {
 		(*wake)()
 	}
