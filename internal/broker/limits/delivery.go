@@ -14,6 +14,8 @@ const (
 	bufferedTime = time.Second
 	// contestMemory is how long a reader that has lost its turn may need to come back for the next.
 	contestMemory = time.Minute
+	// contestTimeoutMax bounds what a client that reads ever more slowly can cost other readers.
+	contestTimeoutMax = 16 * buffer.HoldTimeout
 )
 
 // Delivery is a response with an oversize batch on its way to a client. It keeps the turn of that batch (see buffer.Turn), at
@@ -33,8 +35,8 @@ type Delivery struct {
 	lost, ended bool
 }
 
-// contest keeps slow readers from taking the turn from each other for ever. Each time that one of them loses it, the next
-// may keep it twice as long, until one has got its response. Replication takes no part in that, and never waits longer.
+// contest keeps a slow reader from losing the turn to other readers for ever. Each time that one loses it, the next may keep
+// it twice as long, until a response that has needed such time is complete. Replication takes no part in that, and never waits longer.
 type contest struct {
 	mu      sync.Mutex
 	timeout time.Duration
@@ -86,7 +88,7 @@ func (d *Delivery) yieldIfAwaited() {
 		d.lost = true
 		reads := d.movedAt.IsZero() || d.movedAt.Sub(d.began) > bufferedTime
 		if reads && !byReplication {
-			l.contest.set(now, 2*timeout)
+			l.contest.set(now, min(2*timeout, contestTimeoutMax))
 		}
 		l.Refused(d.pool.name, slog.String("address", d.address), slog.Int("bytes", d.bytes),
 			slog.String("reason", "a slow client was disconnected, because others wait for the memory of its large batch; give the node more memory"))
@@ -113,7 +115,7 @@ func (d *Delivery) End() (aborted bool) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if !d.ended && !d.lost {
+	if !d.ended && !d.lost && d.pool.limits.clock.Now().Sub(d.began) >= buffer.HoldTimeout {
 		d.pool.limits.contest.set(d.began, buffer.HoldTimeout)
 	}
 	d.ended = true

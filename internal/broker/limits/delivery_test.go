@@ -56,7 +56,6 @@ func TestSlowReaderGivesWayEachTime(t *testing.T) {
 	}{
 		"to replication":              {time.Minute, func(*MemoryPool) { buffer.Admit(buffer.Follow, alone, time.Hour).Bind(nil) }},
 		"to a request for the pool":   {time.Hour, func(p *MemoryPool) { p.Acquire(context.Background(), 1); p.Release(1) }},
-		"to a fast reader":            {time.Minute, func(p *MemoryPool) { deliver(p, 0) }},
 		"to any read, when it stalls": {time.Hour, func(*MemoryPool) { buffer.Admit(buffer.Serve, alone, time.Hour).Bind(nil) }},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -73,6 +72,28 @@ func TestSlowReaderGivesWayEachTime(t *testing.T) {
 					slow.Wait()
 				}
 			})
+		})
+	}
+}
+
+func TestFastReaderAndSlowReaderBothGetTheirBatches(t *testing.T) {
+	for needs, gets := range map[time.Duration]bool{10 * time.Second: true, 10 * time.Minute: false} {
+		withTurns(t, func(t *testing.T, p *MemoryPool) {
+			got := false
+			for attempt := 0; attempt < 8 && !got; attempt++ {
+				var slow sync.WaitGroup
+				slow.Go(func() { got = deliver(p, needs) })
+				time.Sleep(time.Second)
+				began := time.Now()
+				deliver(p, 0)
+				if time.Since(began) > min(buffer.HoldTimeout<<attempt, contestTimeoutMax) {
+					t.Errorf("in attempt %d the fast reader has waited for %v", attempt, time.Since(began))
+				}
+				slow.Wait()
+			}
+			if got != gets {
+				t.Errorf("a reader that needs %v gets its batch: %t, want %t", needs, got, gets)
+			}
 		})
 	}
 }
