@@ -17,7 +17,13 @@ import (
 // What the readers of the source have decoded, those of this topic must decode alike.
 
 // idTakenRemedy does not name galgo schema copy, because no schema can get an id that another has.
-const idTakenRemedy = "that id is taken here, so import into another cluster, or restore a backup of the topic; to copy only the values, pipe galgo consume into galgo produce, which encodes them anew"
+func idTakenRemedy(ref payload.Ref) string {
+	const remedy = "import into another cluster, restore a backup of the topic, or give --without schemas to store the bytes anyway"
+	if ref.IsKey { // The pipe would drop the keys.
+		return remedy
+	}
+	return remedy + "; to copy the values without their keys, pipe galgo consume into galgo produce, which encodes them again"
+}
 
 // checkSchema compares what an id or a GUID means in the export and in this cluster.
 func (m *importer) checkSchema(ctx context.Context, want *exportedSchema) error {
@@ -29,11 +35,15 @@ func (m *importer) checkSchema(ctx context.Context, want *exportedSchema) error 
 		return err
 	case want.Sum == "":
 		return fmt.Errorf("the messages have the %v, which their exporter may not read, so here it may mean another schema; export them as a user with the role viewer, or give --without schemas", ref)
+	case !want.Decoded && ref.ID != 0: // A binary number can look as if it began with the id of another topic.
+		if has == nil || has.Sum != want.Sum {
+			m.ignored[ref] = true
+		}
 	case has == nil || has.Sum == "":
 		return fmt.Errorf("the messages have the %v, version %d of subject %q, and you can read no such schema here; %s", ref, want.Version, want.Subject, remedy)
 	case has.Sum != want.Sum:
-		return fmt.Errorf("the messages have the %v, version %d of subject %q, but here that is another schema, version %d of subject %q, so they would be read wrongly; %s",
-			ref, want.Version, want.Subject, has.Version, has.Subject, idTakenRemedy)
+		return fmt.Errorf("the messages have the %v, version %d of subject %q, but here that is another schema, version %d of subject %q, so they would be read wrongly; that id is taken, so %s",
+			ref, want.Version, want.Subject, has.Version, has.Subject, idTakenRemedy(ref))
 	case want.Decoded:
 		m.announced = append(m.announced, want)
 	}
@@ -46,24 +56,23 @@ func (m *importer) checkReadings(ctx context.Context, message *inputMessage) err
 	announced := m.announced
 	m.announced = nil
 	origins := [...]messageline.Origin{message.KeyOrigin, message.ValueOrigin}
-	if m.isExport && announced == nil && origins[0].Decoded == nil && origins[1].Decoded == nil || slices.Contains(m.without, client.MirrorSchemas) {
+	isExplained := m.isExport && announced == nil && len(m.ignored) == 0 && origins[0].Decoded == nil && origins[1].Decoded == nil
+	if isExplained || slices.Contains(m.without, client.MirrorSchemas) {
 		return nil
 	}
 	var r galgo.Record
 	m.meaning.decoder.Decode(message.Message, &r)
 	for i, origin := range origins {
 		isKey := i == 0
-		origin.IsCopy = !m.isExport // The markers of an export explain its ids.
-		err := origin.CheckMeaning(&r, isKey, func(isPrinted bool) (payload.Decoded, error) {
-			if isPrinted {
-				return m.consumed.reader.Part(ctx, m.meaning.name, &r, isKey)
-			}
-			return m.meaning.reader.Part(ctx, m.meaning.name, &r, isKey)
-		})
+		ref, reader := payload.RefIn(&r, isKey), m.meaning.reader
+		origin.IsCopy = !m.isExport || m.ignored[ref] // The markers of an export explain its other ids.
+		if origin.HasReading() {
+			reader = m.consumed.reader
+		}
+		err := origin.CheckMeaning(ctx, reader, m.meaning.name, &r, isKey)
 		if err != nil {
 			return m.adviseOnMeaning(err)
 		}
-		ref := payload.RefIn(&r, isKey)
 		if !slices.ContainsFunc(announced, func(s *exportedSchema) bool { return s.ref() == ref }) {
 			continue
 		}
@@ -83,13 +92,16 @@ func (m *importer) adviseOnMeaning(err error) error {
 	if !ok {
 		return err
 	}
-	remedy := idTakenRemedy
-	switch e.Change {
-	case messageline.Unexplained:
+	remedy := "that id is taken here, so " + idTakenRemedy(e.Ref)
+	switch {
+	case e.Change == messageline.Unexplained && m.isExport:
+		remedy = "the exported topic's readers did not decode it, and this one's would try; import into a topic without a subject, or give --without schemas"
+	case e.Change == messageline.Unexplained:
 		remedy = "copy with galgo topic export, or give --without schemas if the bytes were encoded for this cluster"
-	case messageline.Undecoded:
-		remedy = fmt.Sprintf("give the subject that schema under that id, with galgo schema register %s FILE or galgo schema copy, or give --without schemas",
-			shellWord(payload.SubjectOf(m.meaning.name, e.Ref.IsKey)))
+	case e.Change == messageline.Unreadable:
+		remedy = "leave that line out, or give --without schemas; if its reader lacked the right to the schema, read it as another user"
+	case e.Change == messageline.Undecoded:
+		remedy = e.LackRemedy(shellWord(payload.SubjectOf(m.meaning.name, e.Ref.IsKey))) + "; otherwise " + idTakenRemedy(e.Ref)
 	}
 	return fmt.Errorf("%s; %s", escape.Text(e.Error()), remedy)
 }

@@ -60,6 +60,29 @@ func TestAnImportNeedsNoSubjectForNumbersThatLookLikeIDs(t *testing.T) {
 	}
 }
 
+func TestAnImportTakesAnIDThatNeitherTopicDecodes(t *testing.T) {
+	t.Parallel()
+	there, here := newCopying(t), newCopying(t)
+	there.register("s.other-value", `"long"`)
+	there.fill(0, galgo.Message{Payload: []byte{0, 0, 0, 0, 1, 2}})
+	export := there.must("topic export s from").stdout
+	here.register("s.other-value", `"int"`)
+	here.pipe(export, "topic import s to", ExitOK, "")
+	here.register("s.to-value", `"int"`)
+	here.pipe(export, "topic import s to --append", ExitError, "without a subject, or give --without schemas")
+}
+
+func TestAnImportChecksTheSumsOfAPage(t *testing.T) {
+	t.Parallel()
+	x := newCopying(t)
+	const line = `{"partition":0,"offset":0,"key_base64":"AAAAAAEC","text":"v","key_schema_sum":"SUM"}`
+	x.pipe(line, "topic import s to", ExitError, "here it would not be")
+	x.register("s.to-key", `"long"`)
+	x.pipe(line, "topic import s to", ExitError, "store the bytes anyway\n") // No pipe is offered, which would drop the keys.
+	x.wantNothingImported()
+	x.pipe(strings.Replace(line, "SUM", "80c6e9b19596886c96a362c6", 1), "topic import s to", ExitOK, "")
+}
+
 func TestAnImportNeedsTheSchemaThatAHeaderNames(t *testing.T) {
 	t.Parallel()
 	there, here := newCopying(t), newCopying(t)

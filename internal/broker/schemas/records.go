@@ -76,6 +76,9 @@ func (c *Caller) OfRecord(ref payload.Ref) (Entry, error) {
 	return c.reveal(v)
 }
 
+// OfRecordSoFar is OfRecord by what this node has applied, so it waits for no other.
+func (c *Caller) OfRecordSoFar(ref payload.Ref) (Entry, error) { return c.reveal(c.holderOf(ref)) }
+
 // MayReadSubject reports whether the user has the right to a subject of the default context, which need not exist.
 func (c *Caller) MayReadSubject(subject string) bool {
 	return c.mayRead(subjects.Name{Subject: subject})

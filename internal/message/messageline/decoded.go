@@ -15,6 +15,18 @@ func (w *Writer) AddDecoded(r *payload.Record, s Style) {
 	w.addDecoded(`,"decoded":{"format":`, &r.Value, s)
 }
 
+// AddSums adds the members key_schema_sum and schema_sum to the line that was written last, where there is a schema.
+func (w *Writer) AddSums(s payload.Sums) {
+	w.addSum(`,"key_schema_sum":"`, s.Key)
+	w.addSum(`,"schema_sum":"`, s.Value)
+}
+
+func (w *Writer) addSum(opening, sum string) {
+	if sum != "" {
+		w.Buf = append(append(append(w.Buf[:len(w.Buf)-1], opening...), sum...), `"}`...)
+	}
+}
+
 // AddJSON gives the line that was written last the member json, from a value that a schema has decoded. The line then has two
 // forms of its value, so it cannot be sent.
 func (w *Writer) AddJSON(d *payload.Decoded, s Style) {

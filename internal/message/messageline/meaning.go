@@ -1,6 +1,8 @@
 package messageline
 
 import (
+	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 
@@ -12,12 +14,20 @@ import (
 type Origin struct {
 	// Decoded is the member decoded or decoded_key as it was written, or nil.
 	Decoded []byte
+	// Sum is the member schema_sum or key_schema_sum as it was written, or nil.
+	Sum []byte
 	// IsCopy says that the bytes were read from a topic, so a schema id in them may be that of another cluster.
 	IsCopy bool
 }
 
 // MayChange reports whether CheckMeaning has anything to check.
-func (o Origin) MayChange() bool { return o.IsCopy || o.Decoded != nil }
+func (o Origin) MayChange() bool { return o.IsCopy || o.Decoded != nil || o.Sum != nil }
+
+// HasReading reports whether the line has what a schema has made of the bytes.
+func (o Origin) HasReading() bool {
+	_, ok := o.reading()
+	return ok
+}
 
 // reading is what a schema has made of a key or a value where its line was printed.
 type reading struct {
@@ -39,6 +49,7 @@ type Change uint8
 
 const (
 	Unexplained Change = iota // its readers would look up an id, and the line does not say what that has meant
+	Unreadable                // the line says that its source could not decode it, or had no schema for its reader
 	Undecoded                 // they would not decode it
 	Misread                   // they would decode it by another schema
 )
@@ -54,35 +65,75 @@ func (e *MeaningError) Error() string {
 	switch e.Change {
 	case Unexplained:
 		return fmt.Sprintf("the line does not say what its %v has meant, and here it may be another schema", e.Ref)
+	case Unreadable:
+		return fmt.Sprintf("where the %s was read, its %v gave it no meaning, and here that may be another schema", e.part(), e.Ref)
 	case Undecoded:
-		return fmt.Sprintf("the message was decoded by its %v, and here it would not be", e.Ref)
+		return fmt.Sprintf("where the %s was read, it is decoded by its %v, and here it would not be", e.part(), e.Ref)
 	}
-	return fmt.Sprintf("the message was read as %.200s, but here it would be read as %.200s, because its %v is another schema", e.was, e.is, e.Ref)
+	return fmt.Sprintf("the %s was read %.200s, but here it would be read %.200s, because its %v is another schema", e.part(), e.was, e.is, e.Ref)
 }
 
-// CheckMeaning returns a *MeaningError unless the readers of a topic would decode the key or the value of r as the line says that
-// those of its source did. A copy that does not say must have no id that they would look up.
+func (e *MeaningError) part() string {
+	if e.Ref.IsKey {
+		return "key"
+	}
+	return "value"
+}
+
+// LackRemedy is the advice for Undecoded. It has cases, because a registration gets the id only if the cluster has that schema under it.
+func (e *MeaningError) LackRemedy(subject string) string {
+	if e.Ref.ID == 0 {
+		return fmt.Sprintf("register that schema, with galgo schema register %s FILE or galgo schema copy", subject)
+	}
+	return fmt.Sprintf("see what galgo schema show --id %d finds here: if that schema, run galgo schema register %s FILE with it; if none, bring it with galgo schema copy; if another, the id is taken",
+		e.Ref.ID, subject)
+}
+
+// CheckMeaning returns a *MeaningError unless the readers of a topic would take the key or the value of r as those of its source did.
+// A line says how by its reading, or else by its sum. A copy that says neither must have no id that they would look up.
 //
-// read decodes it as those readers would, without guesses; isPrinted says that the line has a reading. Its errors are returned as they are.
-func (o Origin) CheckMeaning(r *galgo.Record, isKey bool, read func(isPrinted bool) (payload.Decoded, error)) error {
+// d decodes as those readers would, without guesses. Its errors are returned as they are.
+func (o Origin) CheckMeaning(ctx context.Context, d *payload.Decoder, topic string, r *galgo.Record, isKey bool) error {
 	ref := payload.RefIn(r, isKey)
 	if ref.IsEmpty() { // What a file has decoded means the same in any topic.
 		return nil
 	}
 	printed, isPrinted := o.reading()
-	if !isPrinted && (!o.IsCopy || ref.ID == 0) { // A GUID is the same schema in every cluster.
+	switch {
+	case isPrinted:
+	case o.Sum != nil:
+		has, err := d.Sum(ctx, topic, r, isKey)
+		if err != nil {
+			return err
+		}
+		return compareSums(ref, string(bytes.Trim(o.Sum, `"`)), has)
+	case !o.IsCopy || ref.ID == 0: // A GUID is the same schema in every cluster.
 		return nil
 	}
-	switch got, err := read(isPrinted); {
+	switch got, err := d.Part(ctx, topic, r, isKey); {
 	case err != nil:
 		return err
-	case !isPrinted && (got.JSON != nil || got.Err != nil):
-		return &MeaningError{Change: Unexplained, Ref: ref}
+	case !isPrinted && got.JSON == nil && got.Err == nil:
+	case !isPrinted && o.Decoded != nil:
+		return &MeaningError{Change: Unreadable, Ref: ref}
 	case !isPrinted:
+		return &MeaningError{Change: Unexplained, Ref: ref}
 	case got.JSON == nil:
 		return &MeaningError{Change: Undecoded, Ref: ref}
 	case printed.Schema != got.Schema || !sameJSON(nil, got.JSON, printed.JSON):
-		return &MeaningError{Misread, ref, printed.Schema + " " + string(printed.JSON), got.Schema + " " + string(got.JSON)}
+		return &MeaningError{Misread, ref, "as " + printed.Schema + " " + string(printed.JSON), "as " + got.Schema + " " + string(got.JSON)}
+	}
+	return nil
+}
+
+func compareSums(ref payload.Ref, was, is string) error {
+	switch {
+	case was == payload.UnknownSum:
+		return &MeaningError{Change: Unreadable, Ref: ref}
+	case is == "" || is == payload.UnknownSum:
+		return &MeaningError{Change: Undecoded, Ref: ref}
+	case was != is:
+		return &MeaningError{Misread, ref, "by the schema with the sum " + was, "by that with " + is}
 	}
 	return nil
 }

@@ -225,7 +225,8 @@ func (r *Reader) member(name []byte, m *members) (err error) {
 
 // nullable lists the members that count as absent if they are null.
 var nullable = []string{"text", "base64", "payload", "key", "key_base64", "headers", "headers_base64", "tombstone", "truncated", "partition",
-	"partition_id", "offset", "id", "sent_at", "origin_timestamp", "sent_at_us", "origin_timestamp_us", "length", "size", "time", "timestamp", "topic", "placeholders", "decoded", "decoded_key"}
+	"partition_id", "offset", "id", "sent_at", "origin_timestamp", "sent_at_us", "origin_timestamp_us", "length", "size", "time", "timestamp", "topic", "placeholders", "decoded", "decoded_key",
+	"schema_sum", "key_schema_sum"}
 
 // detail reads a member that is not a part of the content.
 func (r *Reader) detail(name []byte, m *members) (err error) {
@@ -262,6 +263,10 @@ func (r *Reader) detail(name []byte, m *members) (err error) {
 		}
 	case "decoded":
 		m.ValueOrigin.Decoded, err = r.raw()
+	case "schema_sum":
+		m.ValueOrigin.Sum, err = r.raw()
+	case "key_schema_sum":
+		m.KeyOrigin.Sum, err = r.raw()
 	case "decoded_key":
 		m.KeyOrigin.Decoded, err = r.raw()
 	case "topic", "time", "timestamp", "size", "placeholders": // They describe the message where it was read.

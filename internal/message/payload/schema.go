@@ -58,6 +58,7 @@ type Schema struct {
 	format    Format
 	parsed    schema
 	canonical string
+	sum       string
 	size      int
 	validate  func(body []byte) error
 	normalize func() string
@@ -105,7 +106,7 @@ func Parse(f Format, sources []Source) (s *Schema, err error) {
 		return nil, errLongSchema
 	}
 	const sizeMin = 8 << 10
-	s.format, s.size = f, s.size+sizeMin+sizePerByte*size
+	s.format, s.size, s.sum = f, s.size+sizeMin+sizePerByte*size, sumOf(f, sources)
 	return s, nil
 }
 

@@ -9,7 +9,7 @@ func Unparsed(f Format, text string, refusal error) *Schema {
 	if f == JSONSchema {
 		u.jsonSchema = parseJSONSchema(text)
 	}
-	return &Schema{format: f, parsed: u, size: entryMin}
+	return &Schema{format: f, parsed: u, size: entryMin, sum: sumOf(f, []Source{{Text: text}})}
 }
 
 type unparsed struct {

@@ -98,9 +98,10 @@ func (e *encoder) mayGoOn() bool {
 }
 
 // message writes the message that selects has just read, on one line.
-func (e *encoder) message(m *galgo.Message, v *view) {
+func (e *encoder) message(ctx context.Context, m *galgo.Message, v *view) {
 	e.count, e.bytes = e.count+1, e.bytes+len(m.Payload)
 	e.Complete(&e.record, m.ID, v.style)
+	e.AddSums(v.sums.Sums(ctx, v.topic, &e.record))
 	e.AddDecoded(&e.decoded, v.style)
 }
 

@@ -106,10 +106,8 @@ func (f *messageFeed) Step(r *httpapi.Request) error {
 		f.Wake()
 		return f.send(r, f.out.Buf)
 	}
-	if f.schemas != nil {
-		f.lookUpAs(r)
-		defer f.schemas.Cluster.Forget()
-	}
+	f.lookUpAs(r)
+	defer f.forget()
 	decoding := payload.WithBeforeWait(r.Context(), f.reader.EndTurn)
 	visit := func(partition uint32, m *galgo.Message) bool { return f.visit(decoding, partition, m) }
 	behind := f.reader.Remaining() > 0
@@ -144,7 +142,7 @@ func (f *messageFeed) visit(ctx context.Context, partition uint32, m *galgo.Mess
 		f.writeID()
 	}
 	f.out.RawStr("data: ")
-	f.out.message(m, &f.view)
+	f.out.message(ctx, m, &f.view)
 	f.out.RawStr("\n\n")
 	return len(f.out.Buf) < 2*eventBytes && f.out.mayGoOn()
 }

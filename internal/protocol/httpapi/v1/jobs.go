@@ -94,7 +94,7 @@ func (r *request) listJobs(in adminapi.JobsRequest) (none adminapi.JobPage, _ er
 func (r *request) addJob(e *encoder, v *view, j *adminapi.Job, about any) {
 	if j.Unreadable == "" {
 		e.selects(r.Context(), v, j.Partition, &j.Message)
-		e.message(&j.Message, v)
+		e.message(r.Context(), &j.Message, v)
 		e.reopenObject()
 	} else {
 		e.Number(`{"partition":`, uint64(j.Partition))

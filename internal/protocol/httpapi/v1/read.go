@@ -214,7 +214,7 @@ func (p *messagePage) fill(r *request) error {
 func (p *messagePage) visit(ctx context.Context, partition uint32, m *galgo.Message) bool {
 	p.scanned++
 	if p.selects(ctx, &p.view, partition, m) {
-		p.message(m, &p.view)
+		p.message(ctx, m, &p.view)
 		p.RawStr(p.separator)
 	}
 	return p.count < p.limit && p.mayGoOn()
@@ -224,7 +224,7 @@ func getMessage(r *request) error {
 	v := r.view()
 	return r.respondWithMessage(jsonType, func(e *encoder, partition uint32, m *galgo.Message) {
 		e.selects(r.Context(), &v, partition, m)
-		e.message(m, &v)
+		e.message(r.Context(), m, &v)
 		e.RawStr("\n")
 	})
 }

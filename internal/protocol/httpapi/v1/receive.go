@@ -125,7 +125,7 @@ func (d *deliveries) add(ctx context.Context, g *dispatch.Grant, m *galgo.Messag
 	}
 	lease := uint32(g.Lease.Milliseconds())
 	d.selects(ctx, &d.view, g.Partition.ID, m)
-	d.message(m, &d.view)
+	d.message(ctx, m, &d.view)
 	d.addJSON(ctx)
 	d.reopenObject()
 	d.Number(`,"attempt":`, uint64(run.Attempts))

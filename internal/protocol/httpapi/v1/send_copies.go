@@ -50,7 +50,7 @@ func (s *sending) checkMarker(l *messageline.Line) error {
 	}
 	var needs string
 	switch {
-	case l.MarkerName == messageline.MarkerPrefix+"_schema" && !slices.Contains(s.without, withoutSchemas):
+	case l.MarkerName == messageline.MarkerPrefix+"_schema" && !isIgnoredID(l.Marker) && !slices.Contains(s.without, withoutSchemas):
 		needs = withoutSchemas
 	case (begin.DeniedHidden || len(begin.Denied) > 0) && !slices.Contains(s.without, "denials"):
 		needs = "denials"
@@ -60,6 +60,17 @@ func (s *sending) checkMarker(l *messageline.Line) error {
 		return nil
 	}
 	return refuseCopy("the export names what this topic may lack: " + needs).Advise("galgo topic import checks that; " + withoutName + "=" + needs + " stores the messages anyway")
+}
+
+// isIgnoredID reports whether a schema's marker says that the readers of the exported topic did not decode by its id. Its messages are
+// then checked as any copies are.
+func isIgnoredID(marker []byte) bool {
+	var s struct {
+		ID      uint32 `json:"id"`
+		Sum     string `json:"sha256"`
+		Decoded bool   `json:"decoded"`
+	}
+	return json.Unmarshal(marker, &s) == nil && s.ID != 0 && s.Sum != "" && !s.Decoded
 }
 
 func refuseCopy(reason string) *httpapi.Error {
@@ -78,7 +89,7 @@ func (r *request) checkMeanings(s *sending) error {
 	var decoder record.Decoder
 	var message galgo.Record
 	check := func(o messageline.Origin, isKey bool) error {
-		return o.CheckMeaning(&message, isKey, func(bool) (payload.Decoded, error) { return v.schemas.Part(r.Context(), v.topic, &message, isKey) })
+		return o.CheckMeaning(r.Context(), v.schemas, v.topic, &message, isKey)
 	}
 	for _, c := range s.copies {
 		decoder.Decode(s.messages[c.index].Message, &message)
@@ -93,15 +104,22 @@ func (r *request) checkMeanings(s *sending) error {
 	return nil
 }
 
-var copyRemedies = map[messageline.Change]string{
-	messageline.Unexplained: "read the messages with decode=true, or add without=schemas if the bytes were encoded for this cluster",
-	messageline.Undecoded:   "give the topic's subject that schema under that id, with galgo schema register or galgo schema copy, or add without=schemas",
-	messageline.Misread:     "that id is taken here, so send the json of decoded alone, which is encoded anew, or add without=schemas",
+func (r *request) copyRemedy(e *messageline.MeaningError) string {
+	const asJSON = "read with decode=true, and send only decoded.json as json and any decoded_key.json as key, which are encoded again"
+	switch e.Change {
+	case messageline.Unexplained:
+		return "read the messages from /v1 with decode=true, or add without=schemas if the bytes were encoded for this cluster"
+	case messageline.Unreadable:
+		return "leave that message out, or add without=schemas; if its reader lacked the right to the schema, read it as another user"
+	case messageline.Undecoded:
+		return e.LackRemedy(payload.SubjectOf(topicNameOf(r), e.Ref.IsKey)) + "; in any case you can " + asJSON + ", or add without=schemas"
+	}
+	return "that id is taken here, so " + asJSON + ", or add without=schemas"
 }
 
 func (r *request) explainCopy(err error) error {
 	if e, ok := errors.AsType[*messageline.MeaningError](err); ok {
-		return refuseCopy(e.Error()).Advise(copyRemedies[e.Change] + "; " + checkEarlierTry)
+		return refuseCopy(e.Error()).Advise(r.copyRemedy(e) + "; " + checkEarlierTry)
 	}
 	if subjects.CodeOf(err) != 0 {
 		return r.explain(admin.RegistryError(err), "without=schemas stores a copy unchecked")

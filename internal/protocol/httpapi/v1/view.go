@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/api/topicname"
+	"galgo/internal/broker/schemas"
 	"galgo/internal/message/messageline"
 	"galgo/internal/message/payload"
 	"galgo/internal/message/search"
@@ -17,6 +18,7 @@ type view struct {
 	filter  *search.Filter // nil selects all
 	style   messageline.Style
 	schemas *payload.Decoder // nil unless values are decoded
+	sums    *payload.Decoder // never waits for another node, so that a plain read does not
 	topic   string
 }
 
@@ -24,25 +26,43 @@ func (r *request) view() view {
 	v := view{filter: r.filter(), style: messageline.Style{
 		Encoding: messageline.Encoding(r.query.Get("encoding")), Truncate: r.query.Has("preview"), Preview: r.number("preview", 0, 0, math.MaxUint64),
 	}}
+	v.sums, v.topic = &payload.Decoder{Schemas: r.schemas}, topicNameOf(r)
 	if r.flag("decode", false) {
-		v.schemas, v.topic = &payload.Decoder{Schemas: r.schemas}, topicNameOf(r)
-		v.lookUpAs(r.Request)
+		v.schemas = &payload.Decoder{Schemas: r.schemas}
 	}
+	v.lookUpAs(r.Request)
 	return v
 }
 
 // lookUpAs has the cluster's registry read with the rights of a request.
 func (v *view) lookUpAs(r *httpapi.Request) {
-	v.schemas.Cluster.Lookup = func(ctx context.Context, ref payload.Ref) (payload.Found, error) {
+	if v.schemas != nil {
+		useRegistry(v.schemas, r, (*schemas.Caller).OfRecord)
+	}
+	if v.sums != nil {
+		useRegistry(v.sums, r, (*schemas.Caller).OfRecordSoFar)
+	}
+}
+
+// forget drops the schemas of a reader that is going to wait.
+func (v *view) forget() {
+	v.sums.Cluster.Forget()
+	if v.schemas != nil {
+		v.schemas.Cluster.Forget()
+	}
+}
+
+func useRegistry(d *payload.Decoder, r *httpapi.Request, find func(*schemas.Caller, payload.Ref) (schemas.Entry, error)) {
+	d.Cluster.Lookup = func(ctx context.Context, ref payload.Ref) (payload.Found, error) {
 		registry := r.Conn.Schemas(ctx, &r.Who)
-		e, err := registry.OfRecord(ref)
+		e, err := find(registry, ref)
 		if e.Schema == nil {
 			return payload.Found{LastID: registry.LastID(), Expected: registry.HasSubject(ref)}, err
 		}
 		parsed, err := registry.Parse(e.Schema)
 		return payload.Found{Schema: parsed, Subject: e.Name.Subject, Expected: registry.HasSubject(ref)}, err
 	}
-	v.schemas.Cluster.Denies = func(ctx context.Context, subject string) (bool, error) {
+	d.Cluster.Denies = func(ctx context.Context, subject string) (bool, error) {
 		return !r.Conn.Schemas(ctx, &r.Who).MayReadSubject(subject), nil
 	}
 }
