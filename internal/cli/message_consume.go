@@ -104,7 +104,8 @@ func (f *consumeFlags) run(ctx context.Context, e *env, topics []string) error {
 		values.useCluster(c)
 		s := newSelector(e, filter)
 		s.hasExpressions = len(f.search.query.Expressions) > 0
-		return (&consumer{e: e, out: out, values: values, selector: s, left: cmp.Or(f.count, 1<<64-1)}).run(ctx, c, cfg) // without a deadline
+		namer := newSchemaNamer(e, partitionRef{client: c})
+		return (&consumer{e: e, out: out, values: values, namer: namer, selector: s, left: cmp.Or(f.count, 1<<64-1)}).run(ctx, c, cfg) // without a deadline
 	})
 }
 
@@ -168,6 +169,7 @@ type consumer struct {
 	e        *env
 	out      *recordPrinter
 	values   *valueDecoder
+	namer    *schemaNamer
 	selector selector
 	left     uint64 // messages to print
 
@@ -293,6 +295,9 @@ func (c *consumer) printIfSelected(ctx context.Context, r *galgo.Record) error {
 		return nil
 	}
 	c.left--
+	if c.out.parts == nil {
+		c.namer.addSums(ctx, r, &decoded)
+	}
 	return c.out.print(r, &decoded)
 }
 

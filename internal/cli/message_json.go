@@ -42,16 +42,23 @@ func (e *messageEncoder) printed(m *galgo.Message) any {
 	return json.RawMessage(e.line.Buf)
 }
 
-// writeDecoded writes the line of printed, with the members decoded_key and decoded.
-func (e *messageEncoder) writeDecoded(to io.Writer, m *galgo.Message, decoded *payload.Record) error {
+// withDecoded returns the line of printed, with the members that messageline.Writer.AddDecoded adds.
+func (e *messageEncoder) withDecoded(m *galgo.Message, decoded *payload.Record) (json.RawMessage, error) {
 	var plain bytes.Buffer
 	if err := newLineEncoder(&plain).Encode(e.printed(m)); err != nil {
-		return err
+		return nil, err
 	}
 	e.line.Reset()
 	e.line.Raw(bytes.TrimSpace(plain.Bytes()))
 	e.line.AddDecoded(decoded, messageline.Style{})
-	_, err := to.Write(append(e.line.Buf, '\n'))
+	return e.line.Buf, nil
+}
+
+func (e *messageEncoder) writeDecoded(to io.Writer, m *galgo.Message, decoded *payload.Record) error {
+	line, err := e.withDecoded(m, decoded)
+	if err == nil {
+		_, err = to.Write(append(line, '\n'))
+	}
 	return err
 }
 

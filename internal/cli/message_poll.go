@@ -13,6 +13,7 @@ import (
 	"galgo/client"
 	"galgo/internal/cli/human"
 	"galgo/internal/message/messageline"
+	"galgo/internal/message/payload"
 )
 
 type pollFlags struct {
@@ -24,6 +25,7 @@ type pollFlags struct {
 	headers           bool
 	file              string
 	encoder           messageEncoder
+	namer             *schemaNamer
 }
 
 func messagePollCommand() *command {
@@ -92,6 +94,7 @@ func messagePoll(ctx context.Context, e *env, f *pollFlags, args []string) error
 		}
 		e.topics = append(e.topics, topicIDs{r.Stream, r.Topic})
 		p := partitionRef{c, r.Stream, r.Topic, r.Partition}
+		f.namer = newSchemaNamer(e, p)
 		defer func() { err = p.nameMissing(limited, err, r.Consumer) }()
 		if r.Consumer, err = p.resolveConsumer(limited, r.Consumer, orElse(f.group, f.consumer)); err != nil {
 			return err
@@ -104,7 +107,7 @@ func messagePoll(ctx context.Context, e *env, f *pollFlags, args []string) error
 		if err != nil {
 			return err
 		}
-		return f.write(e, polled)
+		return f.write(ctx, e, polled)
 	})
 }
 
@@ -112,7 +115,7 @@ func messagePoll(ctx context.Context, e *env, f *pollFlags, args []string) error
 // are redelivered. Writing may take longer than the command's timeout, so the commit gets a new
 // one.
 func (f *pollFlags) writeAndCommit(ctx context.Context, e *env, c *client.Client, r client.PollRequest, batches []*client.Batch) error {
-	if err := f.write(e, batches); err != nil {
+	if err := f.write(ctx, e, batches); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.globals.timeout)
@@ -124,7 +127,7 @@ func (f *pollFlags) writeAndCommit(ctx context.Context, e *env, c *client.Client
 }
 
 // write checks the messages and writes them to the file or to stdout.
-func (f *pollFlags) write(e *env, batches []*client.Batch) error {
+func (f *pollFlags) write(ctx context.Context, e *env, batches []*client.Batch) error {
 	for _, b := range batches {
 		if err := b.Verify(); err != nil {
 			return err
@@ -134,7 +137,7 @@ func (f *pollFlags) write(e *env, batches []*client.Batch) error {
 	if f.file != "" {
 		return writePayloads(f.file, batches)
 	}
-	return f.print(e, batches)
+	return f.print(ctx, e, batches)
 }
 
 // who returns the consumer or the group that polls.
@@ -211,11 +214,16 @@ func writePayloads(name string, batches []*client.Batch) error {
 	return out.Close()
 }
 
-func (f *pollFlags) print(e *env, batches []*client.Batch) error {
+func (f *pollFlags) print(ctx context.Context, e *env, batches []*client.Batch) error {
 	if e.globals.output == outputJSON {
 		for partition, m := range messagesOf(batches) {
-			f.encoder.decode(partition, &m)
-			if err := e.printJSON(f.encoder.printed(&m)); err != nil {
+			var decoded payload.Record
+			f.namer.addSums(ctx, f.encoder.decode(partition, &m), &decoded)
+			line, err := f.encoder.withDecoded(&m, &decoded)
+			if err == nil {
+				err = e.printJSON(line)
+			}
+			if err != nil {
 				return err
 			}
 		}

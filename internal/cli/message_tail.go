@@ -11,7 +11,6 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/api/position"
-	"galgo/internal/api/topicname"
 	"galgo/internal/api/when"
 	"galgo/internal/cli/escape"
 	"galgo/internal/cli/human"
@@ -83,6 +82,7 @@ func tail(ctx context.Context, e *env, f *tailFlags, args []string) (err error) 
 	}
 	out.selector = newSelector(e, filter)
 	return e.inTopic(ctx, args, func(limited context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+		out.namer = newSchemaNamer(e, partitionRef{c, stream, topic, 0})
 		if !f.raw {
 			if err := out.useSchemas(limited, e, c, stream, topic); err != nil {
 				return err
@@ -118,19 +118,18 @@ type tailPrinter struct {
 	humanized bool
 	selector  selector
 	values    *valueDecoder
+	namer     *schemaNamer
 	topic     string
 	encoder   messageEncoder
 	out       *bufio.Writer
 }
 
 func (p *tailPrinter) useSchemas(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier) error {
-	if p.topic = topicname.Join(stream.Name, topic.Name); stream.Name == "" || topic.Name == "" || len(p.topic) > topicname.Max {
-		ref, err := c.FindTopicIn(ctx, stream, topic)
-		if err != nil && !isDenied(err) && !isMissing(err) { // A server without a registry may let the user only poll.
-			return err
-		}
-		p.topic = ref.Name
+	name, err := subjectTopicName(ctx, c, stream, topic)
+	if err != nil {
+		return err
 	}
+	p.topic = name
 	p.values = newClusterDecoder(e)
 	p.values.useCluster(c)
 	return nil
@@ -145,6 +144,7 @@ func (p *tailPrinter) print(ctx context.Context, m tailed) error {
 		return err
 	}
 	if p.json {
+		p.namer.addSums(ctx, r, &decoded)
 		return p.encoder.writeDecoded(escape.JSON(p.out), &m.Message, &decoded)
 	}
 	if decoded.Key.JSON != nil {

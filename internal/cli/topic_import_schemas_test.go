@@ -101,12 +101,17 @@ func TestAnImportReadsLinesAsTheyWerePrinted(t *testing.T) {
 	t.Parallel()
 	there, here := newCopying(t), newCopying(t)
 	there.register("s.from-value", salarySchema)
-	there.pipe(salary, "produce s.from", ExitOK, "")
+	there.pipe(salary, "produce s.from --partition 0", ExitOK, "")
 	here.register("s.to-value", staffSchema)
 	line := there.must("consume s.from --to end -o json").stdout
 	here.pipe(line, "topic import s to", ExitError, `here it would be read as Row {"dept":"ada","age":5}`)
 	here.wantNothingImported()
-	here.pipe(there.must("consume s.from --to end -o json --raw").stdout, "topic import s to", ExitError, "does not say what its")
+	var raw []string
+	for _, command := range []string{"consume s.from --to end -o json --raw", "message poll s from 0 --first -o json", "message poll s from 0 --first -o json --v1-form"} {
+		raw = append(raw, there.must(command).stdout)
+		here.pipe(raw[len(raw)-1], "topic import s to", ExitError, "schema id 1 is another schema")
+		there.pipe(raw[len(raw)-1], "topic import s to", ExitError, "here it would not be")
+	}
 	here.pipe(`{"partition":0,"base64":"AAAAAAcC"}`, "topic import s to", ExitError, "does not say what its") // A later version may get the id 7.
 	here.wantNothingImported()
 	there.pipe(line, "topic import s to", ExitError, "galgo schema register s.to-value")
@@ -115,8 +120,26 @@ func TestAnImportReadsLinesAsTheyWerePrinted(t *testing.T) {
 	there.register("s.to-value", salarySchema)
 	there.pipe(strings.Replace(line, salary, `{"eur": 5.0, "who": "ada"}`, 1), "topic import s to", ExitOK, "") // as jq may write it
 	there.wantCopy()
+	for _, each := range raw {
+		there.pipe(each, "topic import s to --append", ExitOK, "")
+	}
 
 	there.register("s.from-key", `"string"`)
 	there.pipe(salary, "produce s.from --key k", ExitOK, "")
 	there.pipe(there.must("consume s.from --to end --key k -o json").stdout, "topic import s to --append", ExitError, "galgo schema register s.to-key")
+}
+
+func TestALineHasNoSumOfADeniedSchema(t *testing.T) {
+	t.Parallel()
+	x := newCopying(t)
+	x.register("s.from-value", salarySchema)
+	x.pipe(salary, "produce s.from", ExitOK, "")
+	x.must("user create reader password")
+	x.must("user grant reader consumer s.from")
+	x.must("acl add reader read --subject s.from-value --deny")
+	line := x.must("consume s.from --to end -o json --raw -u reader --password password").stdout
+	if !strings.Contains(line, `"schema_sum":"unknown"`) {
+		t.Errorf("got %s, want an unknown sum", line)
+	}
+	x.pipe(line, "topic import s to", ExitError, "read it as another user")
 }

@@ -9,16 +9,13 @@ import (
 // decodedGrowth is how many times longer than a preview the decoded JSON may be, since it spells out names and numbers.
 const decodedGrowth = 4
 
-// AddDecoded adds the members decoded_key and decoded to the line that was written last, where there was something to decode.
+// AddDecoded adds the members decoded_key and decoded to the line that was written last, where there was something to decode,
+// and key_schema_sum and schema_sum where there is a sum.
 func (w *Writer) AddDecoded(r *payload.Record, s Style) {
+	w.addSum(`,"key_schema_sum":"`, r.Sums.Key)
+	w.addSum(`,"schema_sum":"`, r.Sums.Value)
 	w.addDecoded(`,"decoded_key":{"format":`, &r.Key, s)
 	w.addDecoded(`,"decoded":{"format":`, &r.Value, s)
-}
-
-// AddSums adds the members key_schema_sum and schema_sum to the line that was written last, where there is a schema.
-func (w *Writer) AddSums(s payload.Sums) {
-	w.addSum(`,"key_schema_sum":"`, s.Key)
-	w.addSum(`,"schema_sum":"`, s.Value)
 }
 
 func (w *Writer) addSum(opening, sum string) {

@@ -15,7 +15,10 @@ import (
 )
 
 // Record is the result for the key and the value of a record.
-type Record struct{ Key, Value Decoded }
+type Record struct {
+	Key, Value Decoded
+	Sums       Sums // Decode leaves them empty
+}
 
 // Searched returns what filters read.
 func (r *Record) Searched() search.Decoded {
@@ -30,7 +33,7 @@ type Decoder struct {
 
 // Decode may wait for a registry. The result shares no memory with the record.
 func (d *Decoder) Decode(ctx context.Context, topic string, r *galgo.Record) Record {
-	return Record{d.Key(ctx, topic, r), d.Value(ctx, topic, r)}
+	return Record{Key: d.Key(ctx, topic, r), Value: d.Value(ctx, topic, r)}
 }
 
 // Part returns Key or Value. Its error is an outage of the registry or the end of ctx, after which the result says nothing.

@@ -101,7 +101,7 @@ func (e *encoder) mayGoOn() bool {
 func (e *encoder) message(ctx context.Context, m *galgo.Message, v *view) {
 	e.count, e.bytes = e.count+1, e.bytes+len(m.Payload)
 	e.Complete(&e.record, m.ID, v.style)
-	e.AddSums(v.sums.Sums(ctx, v.topic, &e.record))
+	e.decoded.Sums = v.sums.Sums(ctx, v.topic, &e.record)
 	e.AddDecoded(&e.decoded, v.style)
 }
 
