@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
@@ -114,7 +113,7 @@ func TestColdTierOfALargerNode(t *testing.T) {
 	r.moveTo(true, l.topic())
 	kinds := map[string]clientKind{"iggy": iggyClients, "kafka": kafkaClients(kgo.NoCompression()), "http": httpClients}
 	r.shrink()
-	r.consumeWithCommits(r.fleet[0].dial(client.WithRetryBudget(time.Second)), l.topic(), uint64(l.each))
+	r.consumeWithCommits(r.fleet[0].dial(), l.topic(), uint64(l.each))
 	for name, kind := range kinds {
 		t.Log(name)
 		r.readAll(l, kind)
