@@ -57,7 +57,6 @@ func TestAStoppedReaderIsToldOfAPurge(t *testing.T) {
 	l.want("a Consumer", err, "partition 0 of t: 90 records were purged before they were read")
 	l.await(l.n, "GET /v1/overview", `consumer \"behind\" has gone on in the last 24 hours after messages of topic \"t\" were deleted`)
 
-
 	l.purge()
 	l.send(0, 1)
 	l.want("a consumer that has read on", l.pollNext(l.native, single("behind"), true, 2), "[0]")
