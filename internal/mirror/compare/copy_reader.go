@@ -24,6 +24,8 @@ const (
 	coldPause = 20 * time.Millisecond
 )
 
+var errUnreadable = errors.New("the copy cannot be read now; galgo cluster status shows why")
+
 // copyReader reads a copy through the encoder that serves Kafka's fetches.
 type copyReader struct {
 	pair  *pair
@@ -53,6 +55,18 @@ func (r *copyReader) from(ctx context.Context, offset uint64) (_ *records.Fetche
 		}
 	}
 	return r.current, err
+}
+
+// catchUp measures the copy again, with all that any replica has of it.
+func (r *copyReader) catchUp(ctx context.Context) error {
+	p := r.pair
+	reply, ok := clock.Await(ctx, p.Clock, p.Clock.Now().Add(readTimeout), func(done func(partition.OffsetReply)) {
+		p.Backend.Write(partition.WriteHeader{Group: p.here.Group}, partition.ReadBarrier{}, done)
+	})
+	if !ok || reply.Code != galgo.CodeOK {
+		return errUnreadable
+	}
+	return r.poll(ctx, 0, 0)
 }
 
 func (r *copyReader) poll(ctx context.Context, offset uint64, count uint32) error {
@@ -90,7 +104,7 @@ func (o *Options) tryRead(ctx context.Context, request backend.PollRequest) (_ *
 	for range plansMax {
 		planned, ok := clock.Await(ctx, o.Clock, o.Clock.Now().Add(readTimeout), func(done func(backend.PollReply)) { o.Backend.Poll(request, done) })
 		if !ok || planned.Code != galgo.CodeOK {
-			return nil, errors.New("the copy cannot be read now; galgo cluster status shows why")
+			return nil, errUnreadable
 		}
 		plan, reply := request.Plan, new(partition.Reply)
 		plan.Decompression, plan.Now = partition.Decompression{PassThrough: compression.All}, o.Clock.Now()

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"strings"
-	"time"
 
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
@@ -14,25 +13,19 @@ import (
 	"galgo/internal/metadata/schema"
 	"galgo/internal/mirror/source"
 	"galgo/internal/protocol/kafka/records"
-	"galgo/internal/sys/clock"
 )
 
-const (
-	// batchMax bounds a batch without compression. No node stores a larger one.
-	batchMax = 64 << 20
-	// replicaLag is the time that this node's replica gets to learn of the records that a commit has waited for.
-	replicaLag = 500 * time.Millisecond
-)
+// batchMax bounds a batch without compression. No node stores a larger one.
+const batchMax = 64 << 20
 
 // pair is a partition and its copy. All offsets are Kafka's.
 type pair struct {
 	*Options
-	view     *metadata.View
-	listedAt time.Time
-	topic    *metadata.Topic
-	here     *metadata.Partition // nil if the topic cannot be compared
-	there    source.Partition
-	leader   source.Leader
+	view   *metadata.View
+	topic  *metadata.Topic
+	here   *metadata.Partition // nil if the topic cannot be compared
+	there  source.Partition
+	leader source.Leader
 
 	promoted, lost, compacted, resumed bool
 
@@ -51,7 +44,7 @@ type pair struct {
 func newPair(o *Options, view *metadata.View, t *mirrors.Topic, here *metadata.Topic, there *source.Topic, index uint32) *pair {
 	_, readOnly := view.MirrorOf(here)
 	p := &pair{
-		Options: o, view: view, listedAt: o.Clock.Now(), topic: here, there: source.Partition{Topic: t.Name, TopicID: there.ID, Index: int32(index)},
+		Options: o, view: view, topic: here, there: source.Partition{Topic: t.Name, TopicID: there.ID, Index: int32(index)},
 		leader: there.Leaders[index], promoted: !readOnly, lost: t.Lost, compacted: here.Options.Configs.Compacted(),
 	}
 	p.here, _ = view.Partition(here, index)
@@ -90,13 +83,16 @@ func (p *pair) measureCopy(ctx context.Context) error {
 	}
 	here := copyReader{pair: p}
 	err := here.poll(ctx, 0, 0)
-	if err == nil && commit > here.stable && clock.Sleep(ctx, p.Clock, p.listedAt.Add(replicaLag).Sub(p.Clock.Now())) {
-		err = here.poll(ctx, 0, 0)
+	if err == nil && commit > here.stable { // This replica may not have the records yet that the commit has waited for.
+		err = here.catchUp(ctx)
+	}
+	if err != nil {
+		return err
 	}
 	if p.next, p.end = here.first, here.stable; commit > p.end {
 		p.differs("group %q has the copied commit %d, but the copy ends at %d", name, commit, p.end)
 	}
-	return err
+	return nil
 }
 
 // fitSource limits the comparison to what the source has. That leaves out all accepted skips, which end at its first offset.
