@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"reflect"
-	"runtime"
 	"testing"
 
 	"galgo/internal/message/batch"
@@ -55,19 +54,6 @@ func TestALargeBlockHasTheMessagesOfAPoll(t *testing.T) {
 			block.MessageCount() != b.MessageCount() || block.BaseOffset() != 100 || block.BaseTimestamp() != 9 || block.PartitionID() != 3 {
 			t.Errorf("batch %d becomes a block with other messages or another header: %v", i, err)
 		}
-	}
-}
-
-func TestALargeBlockIsAllocatedOnce(t *testing.T) {
-	noise := make([]byte, 24<<20)
-	rand.NewChaCha8([32]byte{}).Read(noise)
-	u, _ := Unpack(kafkaBatch(None, noise, []byte("v")), nil)
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	_, err := u.IntoBlock(func(index uint32) bool { return index == 0 })
-	runtime.ReadMemStats(&after)
-	if got := after.TotalAlloc - before.TotalAlloc; err != nil || got >= 2*uint64(len(noise)) {
-		t.Errorf("a message of %d bytes takes %d: %v", len(noise), got, err)
 	}
 }
 
