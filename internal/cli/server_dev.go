@@ -74,7 +74,7 @@ func (f *devFlags) run(ctx context.Context, e *env, args []string) error {
 	ctx, stop, release := catchStopRequests(ctx)
 	defer release()
 	f.chooseHost(e)
-	f.Log, f.Version = e.program.Stderr, Version
+	f.Log, f.Version, f.Environ = e.program.Stderr, Version, e.program.Environ
 	err = dev.Run(ctx, f.Options, func(ctx context.Context, nodes []*launch.Running) error {
 		if err := createDevTopics(ctx, e, nodes[0], topics); err != nil {
 			return err

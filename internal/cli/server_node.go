@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/signal"
 	"syscall"
 
@@ -13,7 +12,6 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/node/extras"
-	"galgo/internal/node/host"
 	"galgo/internal/node/launch"
 	"galgo/internal/node/runtimetune"
 	"galgo/internal/node/systemd"
@@ -30,7 +28,7 @@ func RunNode(ctx context.Context, in config.LoadInput, _, stderr io.Writer) erro
 	// The server keeps running if the reader of its output exits.
 	signal.Ignore(syscall.SIGPIPE)
 	hangups := catchHangups()
-	o, logs, err := launch.Load(in, stderr)
+	o, logs, err := launch.Load(in, 1, stderr)
 	if err != nil {
 		return err
 	}
@@ -38,7 +36,7 @@ func RunNode(ctx context.Context, in config.LoadInput, _, stderr io.Writer) erro
 	if err := dev.CheckNodeCount(o.Config.System.Path, 1); err != nil {
 		o.Log.Warn("this server starts empty, beside the data of galgo dev --nodes 3, which only that command opens", "path", o.Config.System.Path)
 	}
-	defer runtimetune.Start(ctx, o.Config, host.AllowedMemory(os.DirFS("/")), in.Env, o.Log)()
+	defer runtimetune.Start(ctx, o.Config, 1, in.Env, o.Log)()
 	transport.AllowRawCalls()
 	defer hangups.handle(logs)()
 	return runSupervised(ctx, o, in.Env, hangups.node.Store)

@@ -31,6 +31,7 @@ type Options struct {
 	Container bool     // It is the main process of a container, whose health check needs admin.address.
 	Published bool     // Clients from outside the container's network come through ports that their own machine publishes.
 	Set       []string // key=value, for every node
+	Environ   []string // for the variables of the Go runtime
 	Log       io.Writer
 	Version   string
 }
@@ -57,11 +58,13 @@ func Run(ctx context.Context, o Options, use func(ctx context.Context, nodes []*
 	}
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
+	process := tuner{options: &o}
+	defer process.stop()
 	var starting, running sync.WaitGroup
 	nodes, failures, used := make([]*launch.Running, o.Nodes), make([]error, o.Nodes), make(chan struct{})
 	for i, set := range all {
 		starting.Go(func() {
-			n, err := launch.Start(ctx, o.spec(dir, i, set))
+			n, err := launch.Start(ctx, o.spec(dir, i, set, &process))
 			if nodes[i] = n; err != nil {
 				abort(err)
 				return
@@ -103,11 +106,12 @@ func CheckNodeCount(dir string, nodes int) error {
 	return nil
 }
 
-func (o *Options) spec(dir string, i int, settings []string) launch.Spec {
+func (o *Options) spec(dir string, i int, settings []string, process *tuner) launch.Spec {
 	if o.Nodes > 1 {
 		dir = filepath.Join(dir, nodeName(i))
 	}
 	adjust := func(n *node.Options) {
+		process.tune(n)
 		ports := &portMap{cfg: &n.Config, dialed: map[netip.Addr]string{}}
 		if o.Published {
 			ports.isPublished = isFromOutside
@@ -124,5 +128,5 @@ func (o *Options) spec(dir string, i int, settings []string) launch.Spec {
 			n.PasswordCost = auth.CheapParams()
 		}
 	}
-	return launch.Spec{Dir: dir, Root: config.Root{Username: auth.WellKnown, Password: auth.WellKnown}, Settings: settings, Log: o.Log, Adjust: adjust}
+	return launch.Spec{Dir: dir, Root: config.Root{Username: auth.WellKnown, Password: auth.WellKnown}, Settings: settings, Peers: o.Nodes - 1, Log: o.Log, Adjust: adjust}
 }

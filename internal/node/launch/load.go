@@ -32,11 +32,12 @@ func Development() []string {
 }
 
 // Load reads the configuration, and starts the log, which the caller must stop unless there is an error. The log goes to w,
-// and to its file as soon as the node has locked the data directory.
-func Load(in config.LoadInput, w io.Writer) (node.Options, *logging.Logs, error) {
+// and to its file as soon as the node has locked the data directory. It is one of so many nodes in this process, which have equal
+// parts of its memory.
+func Load(in config.LoadInput, nodes int, w io.Writer) (node.Options, *logging.Logs, error) {
 	c, sources, err := config.Load(in)
 	if err == nil {
-		runtimetune.FitConfig(&c, &sources, host.AllowedMemory(os.DirFS("/")))
+		runtimetune.FitConfig(&c, &sources, host.AllowedMemory(os.DirFS("/"))/int64(nodes))
 	}
 	logs, logErr := logging.New(c.System.Logging, c.System.Path, w, nil)
 	if logErr != nil {

@@ -18,6 +18,7 @@ type Spec struct {
 	// Root is created in a new directory. Another directory is refused unless its root user has this name and password.
 	Root     config.Root
 	Settings []string // key=value
+	Peers    int      // other nodes in this process, which share its memory
 	Log      io.Writer
 	Adjust   func(*node.Options)
 }
@@ -36,7 +37,7 @@ type Running struct {
 
 // Start returns when clients can connect. ctx bounds only that wait.
 func Start(ctx context.Context, s Spec) (*Running, error) {
-	o, logs, err := Load(config.LoadInput{NoDefaultFile: true, Dir: s.Dir, Root: s.Root, Set: s.Settings}, s.Log)
+	o, logs, err := Load(config.LoadInput{NoDefaultFile: true, Dir: s.Dir, Root: s.Root, Set: s.Settings}, 1+s.Peers, s.Log)
 	if err != nil {
 		return nil, err
 	}

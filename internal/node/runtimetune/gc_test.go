@@ -25,7 +25,7 @@ func TestTuneGC(t *testing.T) {
 	} {
 		debug.SetGCPercent(100)
 		debug.SetMemoryLimit(math.MaxInt64)
-		tuneGC(c, 0, tc.environ)
+		tuneGC(c, 1, 0, tc.environ)
 		if got := debug.SetMemoryLimit(-1); got != tc.limit {
 			t.Errorf("%v: limit %d, want %d", tc.environ, got, tc.limit)
 		}

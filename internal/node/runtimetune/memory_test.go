@@ -115,7 +115,7 @@ func TestMemoryLimitFollows(t *testing.T) {
 	root := machine(map[string]string{"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "1073741824\n",
 		"proc/self/mountinfo": "30 24 0:26 / /sys/fs/cgroup rw - cgroup2 cgroup2 rw\n"})
 	var log bytes.Buffer
-	w := memoryWatch{config: config.Default(), root: root, allowed: 1 << 30, log: slog.New(slog.NewTextHandler(&log, nil))}
+	w := memoryWatch{config: config.Default(), nodes: 1, root: root, allowed: 1 << 30, log: slog.New(slog.NewTextHandler(&log, nil))}
 	w.check()
 	if got := debug.SetMemoryLimit(-1); got != math.MaxInt64 || log.Len() > 0 {
 		t.Fatalf("limit %d and log %s without a change", got, &log)

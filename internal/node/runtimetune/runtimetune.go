@@ -1,6 +1,6 @@
 // Package runtimetune adapts the Go runtime of a server process to its configuration and to the
 // memory and CPUs that it may use. It sets GOGC, GOMEMLIMIT and GOMAXPROCS, and never overrides one
-// that the environment sets. These settings affect the whole process, so only galgo server applies
+// that the environment sets. These settings affect the whole process, so only galgo server and galgo dev apply
 // them, and a node that is embedded in another program does not.
 package runtimetune
 
@@ -13,12 +13,15 @@ import (
 	"sync"
 
 	"galgo/internal/config"
+	"galgo/internal/node/host"
 )
 
 // Start tunes the runtime, and keeps the memory limit in line with that of the container until stop
-// is called. allowed is the memory that the process may use now, 0 if that is not known.
-func Start(ctx context.Context, c config.Config, allowed int64, environ []string, log *slog.Logger) (stop func()) {
-	tuneGC(c, allowed, environ)
+// is called. The process runs so many nodes, each with a configuration like c.
+func Start(ctx context.Context, c config.Config, nodes int, environ []string, log *slog.Logger) (stop func()) {
+	root := os.DirFS("/")
+	allowed := host.AllowedMemory(root)
+	tuneGC(c, nodes, allowed, environ)
 	tuneProcs(environ)
 	ctx, cancel := context.WithCancel(ctx)
 	if !isSet(environ, "GOGC") {
@@ -27,7 +30,7 @@ func Start(ctx context.Context, c config.Config, allowed int64, environ []string
 	if isSet(environ, "GOMEMLIMIT") {
 		return cancel
 	}
-	w := memoryWatch{config: c, root: os.DirFS("/"), allowed: allowed, log: log}
+	w := memoryWatch{config: c, nodes: nodes, root: root, allowed: allowed, log: log}
 	var watching sync.WaitGroup
 	watching.Go(func() { w.run(ctx) })
 	return func() { cancel(); watching.Wait() }
