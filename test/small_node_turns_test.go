@@ -85,7 +85,7 @@ func (r *smallNodes) stall(protocol string, node int) (leave func()) {
 	return func() { cancel(); running.Wait() }
 }
 
-// Without giving way, such a client would keep the turn until its write times out, after 30 s at the least.
+// With its response in memory, such a client would keep the turn until its write times out, after 30 s at the least.
 func TestStalledReaderOfALargerNodeDelaysNobody(t *testing.T) {
 	testenv.Long(t)
 	const size, tolerated = 60e6, 25 * time.Second

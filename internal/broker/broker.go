@@ -19,6 +19,7 @@ import (
 	"galgo/internal/broker/limits"
 	"galgo/internal/broker/quota"
 	"galgo/internal/broker/schemas"
+	"galgo/internal/broker/spool"
 	"galgo/internal/broker/transactions"
 	"galgo/internal/broker/validation"
 	"galgo/internal/message/compression"
@@ -38,6 +39,7 @@ type Broker struct {
 	limits *limits.Registry
 	budget *limits.MemoryPool // is charged for requests, polled messages and long responses
 	slots  *limits.Slots
+	spool  *spool.Spool
 	quotas *quota.Meter
 	audit  *audit.Log
 	authn  *authn.Service
@@ -85,6 +87,7 @@ func New(o Options, node backend.Backend) *Broker {
 	}
 	b.audit = audit.New(audit.Config{Logger: o.Logger, Clock: o.Clock, View: node.View, Propose: node.Metadata, Node: sync.OnceValue(func() string { return nodeName(node) }), Warn: b.Warn})
 	b.budget = b.limits.NewMemoryPool("memory_budget", o.ByteBudget)
+	b.spool = spool.New(spool.Options{Disk: o.Disk, Headroom: o.DiskHeadroom, Random: o.Random})
 	b.slots = b.limits.NewSlots(o.Connections)
 	b.quotas = quota.NewMeter(node.View, o.Clock, b.limits, o.Logger)
 	b.limits.Watch(b.sampleLimits)

@@ -186,11 +186,6 @@ func (c *Conn) NewResponseTransfer(abort func()) *limits.Transfer {
 	return c.fetcher.ResponsePool().NewTransfer(c.Address, abort)
 }
 
-// Deliver is limits.MemoryPool.Deliver for a response of the connection.
-func (c *Conn) Deliver(bytes int, abort func()) *limits.Delivery {
-	return c.broker.budget.Deliver(c.fetcher.ResponsePool(), c.Address, bytes, abort)
-}
-
 // ClaimSlot assigns the connection's slot to its user. See limits.Slots.SignIn.
 func (c *Conn) ClaimSlot(who *authn.Identity) { c.broker.slots.SignIn(c.Address, who.Actor) }
 

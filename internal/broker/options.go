@@ -16,6 +16,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr/membership"
 )
@@ -76,7 +77,7 @@ type Options struct {
 	IsRebalancing func(coordinatorState []byte) bool
 	// Clock is the only source of time, waiting and concurrency; nil: clock.System.
 	Clock clock.Clock
-	// Random is the source of the client ids that the broker generates. It must not fail; nil:
+	// Random is the source of the client ids and keys that the broker generates. It must not fail; nil:
 	// crypto/rand.
 	Random io.Reader
 	// Version is the server version that is reported to clients, 1..255 bytes; empty: "galgo".
@@ -102,6 +103,10 @@ type Options struct {
 
 	// Cold has the segments that are in the object store. Without it their reads fail with a retriable error.
 	Cold partition.ColdSource
+
+	// Disk takes oversize responses, and DiskHeadroom is its spool.Options.Headroom. Without a disk they stay in memory.
+	Disk         disk.Disk
+	DiskHeadroom func() uint64
 
 	// Polls limits the polls that wait for messages.
 	Polls groups.PollLimits

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"math/bits"
 	"os"
 	"path/filepath"
@@ -44,6 +45,23 @@ func newSpaceManager(d disk.Disk, dir *disk.OS, c *config.Config, sources config
 		Disk: d, Free: dir.Free, LogFile: int64(c.WAL.FileSize), Unwritten: int64(c.TailsMemory()), Note: log.Warn,
 		IsSparse: func(name string) bool { return isSparse(filepath.Join(dir.Dir(), name)) },
 	})
+}
+
+// responseDisk returns the disk for oversize responses, or nil if the node has no directory of its own.
+func (n *Node) responseDisk() disk.Disk {
+	if n.space == nil {
+		return nil
+	}
+	return n.space.Disk()
+}
+
+// headroom is space.Manager.Headroom, but asks the filesystem. One that does not tell its size has no limit.
+func (n *Node) headroom() uint64 {
+	free, total := n.space.Free()
+	if total == 0 {
+		return math.MaxUint64
+	}
+	return free - min(free, space.Watermark(total))
 }
 
 // fitLogs lowers the default sizes of the logs on a disk of less than 16 GiB, and reports whether it has. They would take

@@ -153,6 +153,7 @@ func (n *Node) makeBroker() error {
 		Connections: n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
 		BatchBytes: n.cfg.BatchLimit().Bytes, BatchAdvice: n.cfg.BatchLimit().Advice(), ShardQueueBytes: n.engine.Memory.ShardQueueBytes,
 		OwnStats: n.engine.Locator.OwnStats, Encrypted: n.cfg.System.Encryption.Enabled, SCRAM: func() bool { return n.resolved().SCRAM }, Cold: n.tier.cache,
+		Disk: n.responseDisk(), DiskHeadroom: n.headroom,
 		IndependentTokens: n.cfg.Tokens.Independent, ExpiryGrace: expiryGrace,
 		LoginsUnthrottled: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),
 		PartitionsMax: n.cfg.Metadata.PartitionsMax, Isolated: n.cluster.isolated, CannotServe: n.cluster.cannotServe, CleanerDisabled: !n.cfg.DataMaintenance.Messages.Enabled,

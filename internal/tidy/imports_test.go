@@ -108,10 +108,11 @@ var table = map[string]row{
 		why: "it knows where a frame begins and ends, and hides the libraries of QUIC and WebSocket"},
 
 	// The broker decides what a request means, for every protocol.
-	"internal/broker": {internal: own(". storage/space partition/queue api/when api/units api/adminapi broker/auth backend backup/archive message/batch broker/... sys/clock message/codec message/compression message/evolution message/payload vsr/membership metadata/... partition api/permission api/position observe/problem message/record api/topicname sys/buffer"), external: []string{xsync, xxh3},
+	"internal/broker": {internal: own(". storage/disk storage/space partition/queue api/when api/units api/adminapi broker/auth backend backup/archive message/batch broker/... sys/clock message/codec message/compression message/evolution message/payload vsr/membership metadata/... partition api/permission api/position observe/problem message/record api/topicname sys/buffer"), external: []string{xsync, xxh3},
 		why: "it reaches the shards through the backend, and reads the state machines' views and plans, because reads bypass a shard's loop"},
 	"internal/broker/brokertest": {internal: own(". message/batch api/adminapi broker/auth backend vsr/membership metadata/... partition storage/disk/memdisk storage/segment"),
 		why: "it makes a backend of the two state machines, for tests"},
+	"internal/broker/spool": {internal: own("storage/disk storage/layout"), why: "it keeps the bytes of responses in files, and knows no protocol"},
 	"internal/broker/auth": {internal: own("."), external: []string{xcrypt},
 		why: "it hashes and checks passwords, without sessions or sockets"},
 	"internal/backend": {internal: own(". api/adminapi message/compression vsr/membership metadata/... partition vsr"),

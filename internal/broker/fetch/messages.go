@@ -55,6 +55,17 @@ func (m *Messages) Keep() {
 	m.plan.Reset()
 }
 
+// DropBytes frees the memory of messages that have been copied elsewhere, and keeps what a commit needs to know of them. The caller
+// still calls Release.
+func (m *Messages) DropBytes() {
+	bytes, count, first, last, span := m.Bytes, m.Count, m.First, m.Last, m.Span()
+	m.Reset()
+	m.plan.Reset()
+	m.Bytes, m.Count, m.First, m.Last = bytes, count, first, last
+	m.plan.Generation, m.plan.First, m.plan.End, m.plan.Beyond = span.Generation, span.First, span.End, span.Beyond
+	m.setCharge(0)
+}
+
 func (m *Messages) release() {
 	m.pool.Release(m.charge)
 	if m.abandoned {

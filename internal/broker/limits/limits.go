@@ -54,9 +54,8 @@ type WaitTotals struct {
 // Registry collects the usage of limits, the refusals by them, and the waits for shared resources. The log, the metrics
 // and the overview read it. Any goroutine may call its methods.
 type Registry struct {
-	log     *slog.Logger
-	clock   clock.Clock
-	contest contest
+	log   *slog.Logger
+	clock clock.Clock
 
 	mu       sync.Mutex
 	samplers []func() []Limit

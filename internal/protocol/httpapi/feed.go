@@ -51,7 +51,7 @@ func (f *Feed) run() {
 		if f.r.Server.stopping.Err() != nil {
 			f.why = Refuse(http.StatusServiceUnavailable, "the server is stopping").Advise("connect again, here or at another node")
 		} else {
-			f.why = f.r.asError(f.r.run(&f.route))
+			f.why = f.r.asError(f.r.finishSpooled(f.r.run(&f.route)))
 		}
 		if f.why != nil {
 			f.setOpen(false)

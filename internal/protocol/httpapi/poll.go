@@ -97,6 +97,10 @@ func (r *Request) poll(commit bool, late *groups.LateCommit, try func(again poll
 }
 
 func commitWritten(r *Request, commit groups.LateCommit) error {
+	if r.spooled.file != nil {
+		r.spooled.commit, r.spooled.commitAt = commit, r.spooled.file.Len()
+		return nil
+	}
 	if err := r.Flush(); err != nil || r.withheld {
 		return err
 	}

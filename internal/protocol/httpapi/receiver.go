@@ -32,10 +32,10 @@ func (r receiver) HasClosed() bool { return socket.BacklogOf(r.conn()).Closed }
 // drain waits until the flushed messages of a poll are sent. It closes a connection that stalls, because the deadline of an
 // HTTP/2 stream does not reach the socket.
 func (r receiver) drain() error {
-	if r.request.endDelivery() {
+	if r.request.endHold() {
 		return net.ErrClosed
 	}
-	conn, held := r.conn(), int64(r.request.messages.Bytes)
+	conn, held := r.conn(), int64(r.request.polledBytes())
 	backlog := socket.BacklogOf(conn)
 	if !backlog.IsBehind() {
 		return nil
@@ -46,13 +46,12 @@ func (r receiver) drain() error {
 	transfer := r.request.Conn.NewResponseTransfer(abort)
 	transfer.Begin(held, backlog.Unsent/2) // The kernel tells of progress when about that much has left.
 	defer transfer.End(held)
-	delivery := r.request.Conn.Deliver(int(held), abort)
+	hold := r.request.Conn.Hold(int(held), abort)
 	err := socket.Drain(conn, func(bytes int) {
 		stall.Reset(StallTime)
 		transfer.Moved(bytes)
-		delivery.Moved()
 	})
-	if delivery.End() {
+	if hold.End() {
 		return net.ErrClosed
 	}
 	return err

@@ -38,7 +38,8 @@ type Request struct {
 	whyFull    string // see broker.Conn.WhyFull; of the last try of a send
 	query      *broker.Query
 	messages   *fetch.Messages
-	delivery   *limits.Delivery
+	spooled    spooled
+	hold       *limits.Hold
 }
 
 // Identifier parses a path wildcard: digits are an id, anything else is a name.
@@ -108,7 +109,7 @@ func (r *Request) Query() (*broker.Query, error) {
 // ReleaseMemory returns the request's reservations to the memory budget: those of the last query, the last polled
 // messages and the body. A request must hold no reservation while it waits for more, or two requests could deadlock.
 func (r *Request) ReleaseMemory() {
-	r.endDelivery()
+	r.endHold()
 	if r.query != nil {
 		r.query.Done()
 	}

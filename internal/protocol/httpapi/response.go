@@ -40,8 +40,12 @@ func (r *Request) Write(b []byte) (written int, err error) {
 		return len(b), nil
 	}
 	defer r.writeUntil(time.Time{})
-	if r.messages == nil { // Otherwise the delivery lasts as long as the messages, which may be written in many parts.
-		defer r.endDelivery()
+	if r.messages == nil { // Otherwise the hold lasts as long as the messages, which may be written in many parts.
+		defer r.endHold()
+	}
+	isSpooled, err := r.spool(b)
+	if isSpooled {
+		return len(b), nil
 	}
 	for written < len(b) && err == nil {
 		r.writeUntil(time.Now().Add(StallTime))
@@ -52,8 +56,12 @@ func (r *Request) Write(b []byte) (written int, err error) {
 	return written, err
 }
 
-// Flush sends what was written.
+// Flush sends what was written. An oversize response is sent only when the route has returned.
 func (r *Request) Flush() error {
+	if r.spooled.file != nil {
+		r.spooled.flush = true
+		return nil
+	}
 	r.writeUntil(time.Now().Add(StallTime))
 	defer r.writeUntil(time.Time{})
 	if err := http.NewResponseController(r.w).Flush(); !errors.Is(err, http.ErrNotSupported) {

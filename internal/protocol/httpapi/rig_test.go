@@ -22,6 +22,7 @@ import (
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/issuer"
+	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr/membership"
 )
 
@@ -39,6 +40,7 @@ type rig struct {
 	token string
 	end   func()
 	full  *atomic.Uint64 // the partitions up to this group lack disk space
+	room  *atomic.Uint64 // for the files of responses
 }
 
 // inRig runs a test in virtual time. The topic has three partitions.
@@ -62,15 +64,18 @@ func newRig(t *testing.T, node *brokertest.Node, changes ...func(*config.Config)
 		t.Fatal(err)
 	}
 	log := slog.New(slog.DiscardHandler)
-	full := new(atomic.Uint64)
+	full, room := new(atomic.Uint64), new(atomic.Uint64)
 	fullDisks := func(group uint64) (nodes membership.NodeSet) {
 		if group <= full.Load() {
 			nodes = membership.SetOf(0)
 		}
 		return nodes
 	}
-	b := broker.New(broker.Options{FullDisks: fullDisks, Hasher: hasher, Logger: log, Connections: c.Limits.Connections, ByteBudget: testBudget, ResponseMax: testBudget}, node)
-	r := &rig{T: t, Server: New(b, &c, issuer.NewSet(&c.HTTP.JWT, log), log), node: node, full: full, pipes: &pipes{incoming: make(chan net.Conn), closed: make(chan struct{})}}
+	b := broker.New(broker.Options{
+		Disk: memdisk.New(memdisk.Options{}), DiskHeadroom: room.Load,
+		FullDisks: fullDisks, Hasher: hasher, Logger: log, Connections: c.Limits.Connections, ByteBudget: testBudget, ResponseMax: testBudget,
+	}, node)
+	r := &rig{T: t, Server: New(b, &c, issuer.NewSet(&c.HTTP.JWT, log), log), node: node, full: full, room: room, pipes: &pipes{incoming: make(chan net.Conn), closed: make(chan struct{})}}
 	r.Handle(testRoutes...)
 	ctx, cancel := context.WithCancel(t.Context())
 	var serving sync.WaitGroup

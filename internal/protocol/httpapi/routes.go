@@ -130,7 +130,7 @@ func (s *Server) serve(route *Route, w http.ResponseWriter, req *http.Request) {
 	r.Conn.Certificate, r.Conn.CertifiedUntil = s.certificateOf(req), transport.CertificateExpiry(req.TLS)
 	defer r.release()
 	begun := r.Conn.Begun()
-	refusal := r.asError(r.run(route))
+	refusal := r.asError(r.finishSpooled(r.run(route)))
 	code := refusal.counted()
 	if refusal != nil && refusal.Status >= http.StatusInternalServerError {
 		r.endAttempt(false) // before the error is sent, because the retry may follow at once

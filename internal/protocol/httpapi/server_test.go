@@ -95,7 +95,7 @@ func TestSlowClientsAreEnded(t *testing.T) {
 }
 
 // Replication may wait for the turn of such a response.
-func TestOversizeResponseGivesWay(t *testing.T) {
+func TestOversizeResponseOnAFullDiskGivesWay(t *testing.T) {
 	defer buffer.SetOversize(0)
 	inRig(t, func(r *rig) {
 		buffer.SetOversize(writePiece)

@@ -27,18 +27,12 @@ func (r *Request) receive(buffer *bytes.Buffer, body io.Reader) (stalled bool, e
 // transmit writes a part of the response. The write fails if the client stalls while others wait for the memory of
 // the response, which has size bytes in all.
 func (r *Request) transmit(b []byte, size int) (written int, err error) {
-	held := max(int64(size), r.body.charge)
-	if r.messages != nil {
-		held = max(held, int64(r.messages.Bytes))
-	}
+	held := int64(r.held(size))
 	if held <= shortBody {
 		return r.w.Write(b)
 	}
-	abort := func() { r.writeUntil(time.Now()) }
-	if r.delivery == nil {
-		r.delivery = r.Conn.Deliver(int(held), abort)
-	}
-	transfer := r.Conn.NewResponseTransfer(abort)
+	r.beginHold(int(held))
+	transfer := r.Conn.NewResponseTransfer(r.abortWrite)
 	transfer.Begin(held, limits.WritePiece)
 	defer transfer.End(held)
 	for piece := range slices.Chunk(b, limits.WritePiece) {
@@ -48,13 +42,30 @@ func (r *Request) transmit(b []byte, size int) (written int, err error) {
 			return written, err
 		}
 		transfer.Moved(n)
-		r.delivery.Moved()
 	}
 	return written, nil
 }
 
-// endDelivery reports whether the response was aborted for the turn of an oversize batch.
-func (r *Request) endDelivery() (aborted bool) {
-	aborted, r.delivery = r.delivery.End(), nil
+// held returns the memory that depends on a write of so many bytes.
+func (r *Request) held(size int) int { return max(size, int(r.body.charge), r.polledBytes()) }
+
+func (r *Request) polledBytes() int {
+	if r.messages == nil {
+		return 0
+	}
+	return r.messages.Bytes
+}
+
+func (r *Request) abortWrite() { r.writeUntil(time.Now()) }
+
+func (r *Request) beginHold(bytes int) {
+	if r.hold == nil {
+		r.hold = r.Conn.Hold(bytes, r.abortWrite)
+	}
+}
+
+// endHold reports whether the response was aborted for the turn of an oversize batch.
+func (r *Request) endHold() (aborted bool) {
+	aborted, r.hold = r.hold.End(), nil
 	return aborted
 }

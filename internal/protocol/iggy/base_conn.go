@@ -60,7 +60,7 @@ func newBaseConn(s *Server, id uint32, socket transport.Conn, fail context.Cance
 	l.CertifiedUntil = transport.CertificateExpiry(transport.TLSState(socket))
 	l.body = s.broker.Memory().NewTransfer(l.Address, fail)
 	l.out.transfer = l.NewResponseTransfer(fail)
-	l.out.deliver = func(bytes int) *limits.Delivery { return l.Deliver(bytes, fail) }
+	l.out.hold = func(bytes int) *limits.Hold { return l.Hold(bytes, fail) }
 	l.in = bufio.NewReaderSize(l.Reader(socket), readBufferSize)
 	return l
 }

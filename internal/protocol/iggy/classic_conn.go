@@ -11,12 +11,14 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/classic"
 	"galgo/internal/protocol/iggy/framed"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/transport"
+	"galgo/internal/sys/buffer"
 )
 
 // classicConn is a connection in the classic dialect, which predates protocol 0.11. Its client
@@ -57,9 +59,10 @@ type classicRequest struct {
 	outcomeUnknown bool                 // an earlier try may have taken effect
 	target         *broker.PartitionRef // the partition chosen by the first try of a send
 	firstID        galgo.MessageID
-	response       []byte         // including the header; nil for an empty body
-	release        func()         // frees the data from which the response was built; may be nil
-	gate           transport.Gate // of the response; may be nil
+	response       []byte          // including the header; nil for an empty body
+	release        func()          // frees the data from which the response was built; may be nil
+	messages       *fetch.Messages // that data, if it is from a poll
+	gate           transport.Gate  // of the response; may be nil
 }
 
 // Errors that close a classic connection.
@@ -192,17 +195,7 @@ func (c *classicConn) serve(ctx context.Context, r *classicRequest) error {
 	case r.response == nil:
 		r.response = classic.AppendReply(c.response[:0], r.generation, nil)
 	}
-	copied := int64(0)
-	if r.release != nil {
-		copied = int64(len(r.response)) // the source data stays in memory until the client has read the response
-	}
-	c.out.transfer.Add(copied)
-	if r.gate != nil {
-		c.out.writeGated(r.response[:classic.ReplyHeaderSize], nil, [][]byte{r.response[classic.ReplyHeaderSize:]}, r.gate)
-	} else {
-		c.write(r.response)
-	}
-	c.out.transfer.Add(-copied)
+	c.writeResponse(r)
 	c.response = r.response
 	if cap(c.response) > bufferKeepMax {
 		c.response = nil
@@ -219,6 +212,39 @@ func (c *classicConn) serve(ctx context.Context, r *classicRequest) error {
 
 func (c *classicConn) count(kind broker.Kind, code galgo.Code) {
 	c.Served(broker.Served{Kind: kind, Begun: c.Begun(), Code: code})
+}
+
+func (c *classicConn) writeResponse(r *classicRequest) {
+	if buffer.IsOversize(len(r.response)) && c.writeSpooled(r) {
+		return
+	}
+	copied := int64(0)
+	if r.release != nil {
+		copied = int64(len(r.response)) // the source data stays in memory until the client has read the response
+	}
+	c.out.transfer.Add(copied)
+	if r.gate != nil {
+		c.out.writeGated(r.response[:classic.ReplyHeaderSize], nil, [][]byte{r.response[classic.ReplyHeaderSize:]}, r.gate)
+	} else {
+		c.write(r.response)
+	}
+	c.out.transfer.Add(-copied)
+}
+
+// writeSpooled writes the response from a file, and frees its memory first. It reports false if it gets no file.
+func (c *classicConn) writeSpooled(r *classicRequest) bool {
+	file := c.SpoolWhole(r.session, r.response)
+	if file == nil {
+		return false
+	}
+	if r.messages == nil {
+		r.drop()
+	} else {
+		r.response = nil
+		r.messages.DropBytes()
+	}
+	c.out.writeFileGated(file, r.gate)
+	return true
 }
 
 // write sends a response. No other goroutine writes to a classic connection, so the response is
@@ -242,7 +268,7 @@ func (r *classicRequest) drop() {
 	if r.release != nil {
 		r.release()
 	}
-	r.response, r.release, r.gate = nil, nil, nil
+	r.response, r.release, r.messages, r.gate = nil, nil, nil, nil
 }
 
 // dispatch runs the request's handler, and retries it for a few seconds while the code is

@@ -93,7 +93,7 @@ func (c *classicConn) pollPartition(ctx context.Context, r *classicRequest, p *g
 		}
 		return code
 	}
-	r.release, r.gate = messages.Release, c.commitGate(ctx, p.Late, p.Strategy, false)
+	r.release, r.messages, r.gate = messages.Release, messages, c.commitGate(ctx, p.Late, p.Strategy, false)
 	r.response, _, _ = classic.AppendPoll(c.response[:0], r.generation, &classic.Polled{
 		PartitionID: messages.Partition, CurrentOffset: messages.Current, Batches: messages.Chunks,
 	}, c.responseMax)

@@ -3,6 +3,7 @@ package iggy
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	"galgo"
@@ -44,7 +45,7 @@ func (c *conn012) pollDeferred(ctx context.Context, r *request, f *groups.Fetch)
 		prefix.Count, batches = s.Messages.Count, s.Messages.Chunks
 	}
 	var body [pollPrefixSize012]byte
-	c.respondLong(r, contextOf(s).Append(prefix.Append(body[:0])), batches, sections.Release, c.commitGate(ctx, f.Late, galgo.FromNext(), true))
+	c.respondLong(r, contextOf(s).Append(prefix.Append(body[:0])), batches, sections.Release, c.commitOfFetch(ctx, f, sections))
 }
 
 // fetch serves a poll of several partitions. The reply leaves out those that have neither messages nor an error.
@@ -88,7 +89,15 @@ func (c *conn) fetch(ctx context.Context, r *request, f *groups.Fetch) {
 			table = append(table, wire.FetchSection{Partition: s.Partition, CurrentOffset: s.Current, Context: contextOf(s)})
 		}
 	}
-	c.respondLong(r, wire.AppendFetchSections(nil, table), batches, sections.Release, c.commitGate(ctx, f.Late, galgo.FromNext(), true))
+	c.respondLong(r, wire.AppendFetchSections(nil, table), batches, sections.Release, c.commitOfFetch(ctx, f, sections))
+}
+
+func (c *conn) commitOfFetch(ctx context.Context, f *groups.Fetch, sections groups.Sections) lateCommit {
+	if f.Late == nil {
+		return lateCommit{}
+	}
+	only := slices.IndexFunc(sections, func(s groups.Section) bool { return s.Messages != nil })
+	return lateCommit{c.commitGate(ctx, f.Late, galgo.FromNext(), true), sections[only].Messages}
 }
 
 func (c *conn) runFetch(ctx context.Context, r *request, f *groups.Fetch, wait wire.Wait) (groups.Sections, galgo.Code) {

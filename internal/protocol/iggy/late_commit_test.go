@@ -21,34 +21,39 @@ var (
 
 func (p *peer) unread() int { return len(payloads(p.poll(pollBody(0, galgo.FromNext(), 100, false)))) }
 
-func TestALargePollCommitsOnlyWhatIsRead(t *testing.T) {
-	for name, begin := range map[string]func(*rig) io.ReadCloser{
-		"classic": func(r *rig) io.ReadCloser {
-			p := r.classicSignedIn()
-			p.write(classicFrame(wire.CommandPollMessages, classicPoll(consumer7, broker.Chosen{Present: true}, galgo.FromNext(), 1, true)))
-			return p.conn
-		},
-		"0.11": func(r *rig) io.ReadCloser {
-			p := r.signedIn()
-			p.send(p.commandHeader(wire.CommandPollMessages), committing)
-			return p.conn
-		},
-		"0.12": func(r *rig) io.ReadCloser {
-			p := r.root012()
-			p.send(p.next(wire.CommandPollMessages, p.route(0)), committing)
-			return p.conn
-		},
-		"fetch": func(r *rig) io.ReadCloser {
-			p := r.root012()
-			f := p.fetchRequest(0)
-			f.AutoCommit, f.Count, f.Targets[0].Strategy = true, 1, galgo.FromNext()
-			p.send(p.next(wire.CommandFetchMessages, wire.PartitionContext{}), f.Append(nil))
-			return p.conn
-		},
-	} {
+// committingPolls ask for the next message in each dialect, and read nothing.
+var committingPolls = map[string]func(*rig) io.ReadCloser{
+	"classic": func(r *rig) io.ReadCloser {
+		p := r.classicSignedIn()
+		p.write(classicFrame(wire.CommandPollMessages, classicPoll(consumer7, broker.Chosen{Present: true}, galgo.FromNext(), 1, true)))
+		return p.conn
+	},
+	"0.11": func(r *rig) io.ReadCloser {
+		p := r.signedIn()
+		p.send(p.commandHeader(wire.CommandPollMessages), committing)
+		return p.conn
+	},
+	"0.12": func(r *rig) io.ReadCloser {
+		p := r.root012()
+		p.send(p.next(wire.CommandPollMessages, p.route(0)), committing)
+		return p.conn
+	},
+	"fetch": func(r *rig) io.ReadCloser {
+		p := r.root012()
+		f := p.fetchRequest(0)
+		f.AutoCommit, f.Count, f.Targets[0].Strategy = true, 1, galgo.FromNext()
+		p.send(p.next(wire.CommandFetchMessages, wire.PartitionContext{}), f.Append(nil))
+		return p.conn
+	},
+}
+
+func TestALargePollCommitsOnlyWhatIsRead(t *testing.T) { commitsOnlyWhatIsRead(t) }
+
+func commitsOnlyWhatIsRead(t *testing.T, options ...func(*rigOptions)) {
+	for name, begin := range committingPolls {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newRig(t)
+				r := newRig(t, options...)
 				p := r.signedIn()
 				p.makeTopic(1)
 				p.sendTo(0, largePayload, largePayload, largePayload)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"galgo/internal/broker/limits"
+	"galgo/internal/broker/spool"
 	"galgo/internal/protocol/transport"
 )
 
@@ -24,7 +25,7 @@ type outbox struct {
 	timeout  time.Duration
 	fail     context.CancelFunc // ends the connection
 	transfer *limits.Transfer   // of all that is queued
-	deliver  func(bytes int) *limits.Delivery
+	hold     func(bytes int) *limits.Hold
 	changed  func() // called after queued bytes are written
 
 	wake chan struct{} // holds a token when the writer has work
@@ -50,15 +51,17 @@ type frameBatch struct {
 	arena    []byte
 	pieces   []piece
 	releases []func()
-	bytes    int
-	longest  int              // of the frames
-	delivery *limits.Delivery // of that frame, which also waits for the frames before it
+	bytes    int          // in memory
+	spooled  int          // bytes in files
+	longest  int          // of the frames in memory
+	hold     *limits.Hold // of that frame, which also waits for the frames before it
 }
 
-// piece is arena[from:to], or outside if that is not nil.
+// piece is arena[from:to], or outside or file if that is not nil.
 type piece struct {
 	from, to int
 	outside  []byte
+	file     *spool.File    // a whole frame
 	gate     transport.Gate // nil unless the piece ends a gated frame
 }
 
@@ -98,14 +101,42 @@ func (o *outbox) enqueue(head, body []byte, tail [][]byte, release func(), gate 
 		o.pending.releases = append(o.pending.releases, release)
 	}
 	o.pending.longest = max(o.pending.longest, o.pending.bytes-before)
-	if o.pending.delivery == nil {
-		o.pending.delivery = o.deliver(o.pending.longest)
+	if o.pending.hold == nil {
+		o.pending.hold = o.hold(o.pending.longest)
 	}
 	o.queue(o.pending.bytes - before)
 	o.mu.Unlock()
 }
 
-// queue changes the number of queued bytes. It is called with the lock held.
+// pushFile is push for a frame in a file, which it closes. The gate may be nil. It reports the end of the frame by closing done.
+func (o *outbox) pushFile(f *spool.File, gate transport.Gate) (done <-chan struct{}) {
+	ended := make(chan struct{})
+	release := func() {
+		f.Close()
+		close(ended)
+	}
+	o.mu.Lock()
+	if o.closed {
+		o.mu.Unlock()
+		release()
+		return ended
+	}
+	o.pending.pieces = append(o.pending.pieces, piece{file: f, gate: gate})
+	o.pending.releases = append(o.pending.releases, release)
+	o.pending.spooled += f.Len()
+	o.queued += f.Len()
+	o.mu.Unlock()
+	return ended
+}
+
+// writeFileGated is writeGated for a frame in a file. The gate may be nil.
+func (o *outbox) writeFileGated(f *spool.File, gate transport.Gate) {
+	done := o.pushFile(f, gate)
+	o.flush()
+	<-done
+}
+
+// queue changes the number of queued bytes in memory. It is called with the lock held.
 func (o *outbox) queue(bytes int) {
 	o.queued += bytes
 	o.transfer.Add(int64(bytes))
@@ -116,7 +147,7 @@ func (b *frameBatch) add(head, body []byte) {
 	b.arena = append(append(b.arena, head...), body...)
 	to := len(b.arena)
 	b.bytes += to - from
-	if last := len(b.pieces) - 1; last >= 0 && b.pieces[last].outside == nil && b.pieces[last].to == from {
+	if last := len(b.pieces) - 1; last >= 0 && b.pieces[last].outside == nil && b.pieces[last].file == nil && b.pieces[last].to == from {
 		b.pieces[last].to = to
 		return
 	}
@@ -163,12 +194,13 @@ func (o *outbox) flush() {
 		o.mu.Unlock()
 
 		err := o.write(&b)
-		freed := b.bytes
+		freed, spooled := b.bytes, b.spooled
 		b.done()
 
 		o.mu.Lock()
 		o.writing = false
 		o.queue(-freed)
+		o.queued -= spooled
 		o.spare = b
 		if o.shrunk != nil {
 			close(o.shrunk)
@@ -188,76 +220,98 @@ func (o *outbox) flush() {
 }
 
 func (o *outbox) write(b *frameBatch) error {
-	if err := o.conn.SetWriteDeadline(time.Now().Add(allowance(o.timeout, int64(b.bytes)))); err != nil {
+	err := o.renewDeadline(b)
+	if err != nil {
 		return err
 	}
-	if b.bytes > readBufferSize || o.concurrent.Load() {
+	if b.bytes+b.spooled > readBufferSize || o.concurrent.Load() {
 		// A single write reports no progress, so stall detection goes by the duration of the whole
 		// write.
-		o.transfer.Begin(0, b.bytes/8)
+		o.transfer.Begin(0, (b.bytes+b.spooled)/8)
 		defer o.transfer.End(0)
 	}
 	o.vector = o.vector[:0]
 	for _, p := range b.pieces {
-		if p.outside == nil {
-			p.outside = b.arena[p.from:p.to]
+		if p.file != nil {
+			err = o.writeFile(p.file, p.gate, b)
+		} else {
+			err = o.writePiece(p, b)
 		}
-		if o.vector = append(o.vector, p.outside); p.gate != nil {
-			if err := o.writeUpTo(p.gate, b); err != nil {
-				return err
-			}
+		if err != nil {
+			return err
 		}
 	}
+	return o.writeVector()
+}
+
+func (o *outbox) renewDeadline(b *frameBatch) error {
+	return o.conn.SetWriteDeadline(time.Now().Add(allowance(o.timeout, int64(b.bytes))))
+}
+
+// writePiece adds a piece to the vector, and writes that if the piece has a gate.
+func (o *outbox) writePiece(p piece, b *frameBatch) error {
+	if p.outside == nil {
+		p.outside = b.arena[p.from:p.to]
+	}
+	o.vector = append(o.vector, p.outside)
+	if p.gate == nil {
+		return nil
+	}
+	defer o.clearVector()
+	return transport.WriteGated(o.conn, o.vector, o.untimed(p.gate, b))
+}
+
+func (o *outbox) writeVector() error {
 	if len(o.vector) == 0 {
 		return nil
 	}
-	// The write consumes the slice header it is given, so the vector keeps its own copy of the header.
-	var err error
-	o.buffers, err = o.writeMost(b)
-	if err == nil {
-		err = o.conn.WriteFrames(&o.buffers)
-	}
-	clear(o.vector)
+	o.buffers = o.vector // The write consumes the slice header it is given, so the vector keeps its own copy of the header.
+	err := o.conn.WriteFrames(&o.buffers)
+	o.clearVector()
 	return err
 }
 
-// writeMost shows a delivery whether the client reads, and returns what is left of the vector.
-func (o *outbox) writeMost(b *frameBatch) (net.Buffers, error) {
-	if b.delivery == nil {
-		return o.vector, nil
-	}
-	return transport.WriteMost(o.conn, o.vector, limits.WritePiece, b.delivery.Moved)
+func (o *outbox) clearVector() {
+	clear(o.vector)
+	o.vector = o.vector[:0]
 }
 
-// writeUpTo writes and empties the vector, which is part of a batch. The time in the gate is not the
-// client's, which must not be disconnected for it.
-func (o *outbox) writeUpTo(gate transport.Gate, b *frameBatch) error {
-	defer func() {
-		clear(o.vector)
-		o.vector = o.vector[:0]
-	}()
-	rest, err := o.writeMost(b)
+// writeFile renews the deadline after each piece, because a slow client delays nobody with such a frame.
+func (o *outbox) writeFile(f *spool.File, gate transport.Gate, b *frameBatch) error {
+	err := o.writeVector()
 	if err != nil {
 		return err
 	}
-	return transport.WriteGated(o.conn, rest, func() error {
-		if b.delivery.End() {
+	if gate != nil {
+		gate = o.untimed(gate, b)
+	}
+	return transport.WriteLong(o.conn, f, func(bytes int) error {
+		o.transfer.Moved(bytes)
+		return o.renewDeadline(b)
+	}, gate)
+}
+
+// untimed wraps a gate of a batch. The time in it is not the client's, which must not be disconnected for it.
+func (o *outbox) untimed(gate transport.Gate, b *frameBatch) transport.Gate {
+	return func() error {
+		if b.hold.End() {
 			return net.ErrClosed
 		}
-		defer func() { b.delivery = o.deliver(b.longest) }()
+		defer func() { b.hold = o.hold(b.longest) }()
 		o.transfer.End(0)
-		defer o.transfer.Begin(0, b.bytes/8)
-		if err := gate(); err != nil {
+		defer o.transfer.Begin(0, (b.bytes+b.spooled)/8)
+		err := gate()
+		if err != nil {
 			return err
 		}
-		return o.conn.SetWriteDeadline(time.Now().Add(allowance(o.timeout, int64(b.bytes))))
-	})
+		return o.renewDeadline(b)
+	}
 }
 
 // done releases the referenced buffers and empties the batch for reuse.
 func (b *frameBatch) done() {
-	b.delivery.End()
-	b.delivery, b.longest = nil, 0
+	b.hold.End()
+	b.hold, b.longest, b.spooled = nil, 0, 0
 	for _, release := range b.releases {
 		release()
 	}
@@ -318,6 +372,7 @@ func (o *outbox) close() {
 	b := o.pending
 	o.pending, o.closed = frameBatch{}, true
 	o.queue(-b.bytes)
+	o.queued -= b.spooled
 	o.mu.Unlock()
 	b.done()
 }

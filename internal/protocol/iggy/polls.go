@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/protocol/iggy/wire"
@@ -38,8 +39,14 @@ func (c *conn) poll(ctx context.Context, r *request, who groups.Caller) {
 	default:
 		var prefix [wire.PollPrefixSize]byte
 		wire.PollPrefix{PartitionID: messages.Partition, CurrentOffset: messages.Current, Count: messages.Count}.Put(prefix[:])
-		c.respondLong(r, prefix[:], messages.Chunks, messages.Release, c.commitGate(ctx, p.Late, p.Strategy, c.stable))
+		c.respondLong(r, prefix[:], messages.Chunks, messages.Release, lateCommit{c.commitGate(ctx, p.Late, p.Strategy, c.stable), messages})
 	}
+}
+
+// lateCommit is the groups.LateCommit of a response. There is none if the gate is nil.
+type lateCommit struct {
+	gate     transport.Gate
+	messages *fetch.Messages // all that the response has
 }
 
 // commitGate returns nil if commit is nil. The last arguments are those of refusedAutoCommit.

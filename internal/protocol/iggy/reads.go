@@ -163,7 +163,7 @@ func (c *conn) respondToQuery(r *request, q *broker.Query, body []byte) {
 	case len(body) < longReply:
 		c.respond(r, body)
 	default:
-		c.respondLong(r, nil, [][]byte{body}, q.Done, nil)
+		c.respondLong(r, nil, [][]byte{body}, q.Done, lateCommit{})
 		return
 	}
 	q.Done()

@@ -84,7 +84,8 @@ func (v *receiving) serve(ctx, waiting context.Context, r *request) {
 	for _, run := range grant.Runs {
 		v.reply.Ranges = append(v.reply.Ranges, wire.LeasedRange{Range: rangeOf(run), Attempt: run.Attempts})
 	}
-	c.respondLong(r, v.reply.Append(nil), [][]byte{v.batches}, w.Release, nil)
+	c.respondLong(r, v.reply.Append(nil), [][]byte{v.batches}, w.Release, lateCommit{})
+	v.batches = nil // This goroutine may go on to write the response from a file.
 }
 
 func (v *receiving) newWork(ctx context.Context, r *request) *broker.Work {

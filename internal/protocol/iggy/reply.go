@@ -3,11 +3,13 @@ package iggy
 import (
 	"encoding/binary"
 	"log/slog"
+	"slices"
 
 	"galgo"
+	"galgo/internal/broker/spool"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
-	"galgo/internal/protocol/transport"
+	"galgo/internal/sys/buffer"
 )
 
 // transportID returns the connection id as a client id, which is what Iggy's server puts into reply
@@ -35,19 +37,31 @@ func headOf(h *wire.ReplyHeader, body []byte, tail [][]byte) (head [wire.HeaderS
 }
 
 // respond queues the successful reply to a non-replicated command.
-func (c *conn) respond(r *request, body []byte) { c.respondLong(r, body, nil, nil, nil) }
+func (c *conn) respond(r *request, body []byte) { c.respondLong(r, body, nil, nil, lateCommit{}) }
 
-// respondLong waits for the write unless gate is nil, so that the next request finds what the gate has done.
-func (c *conn) respondLong(r *request, body []byte, tail [][]byte, release func(), gate transport.Gate) {
+// respondLong waits for the write if there is a commit, so that the next request finds it.
+func (c *conn) respondLong(r *request, body []byte, tail [][]byte, release func(), commit lateCommit) {
 	h := wire.ReplyTo(&r.RequestHeader, galgo.CodeOK)
 	h.Op, h.Commit, h.Context = r.Session, c.server.broker.CommitOp(), r.replyContext
-	if gate == nil {
-		c.push(&h, body, tail, release)
-		return
-	}
 	head := headOf(&h, body, tail)
-	c.out.writeGated(head[:], body, tail, gate)
-	release()
+	var file *spool.File
+	if tail != nil && buffer.IsOversize(int(h.Size)) {
+		file = c.SpoolWhole(r.session, append([][]byte{slices.Concat(head[:], body)}, tail...)...)
+	}
+	switch {
+	case file != nil && commit.gate == nil:
+		release()
+		c.out.pushFile(file, nil)
+	case file != nil:
+		commit.messages.DropBytes()
+		c.out.writeFileGated(file, commit.gate)
+		release()
+	case commit.gate == nil:
+		c.out.push(head[:], body, tail, release)
+	default:
+		c.out.writeGated(head[:], body, tail, commit.gate)
+		release()
+	}
 }
 
 // refuse fails a request with an error status and no body.

@@ -177,6 +177,9 @@ func (c *connection) respond(r *request, completed bool) {
 		c.transactions.Responds(c.server.broker.AppliedOp)
 		err = c.write(r, response)
 	}
+	if r.spooled != nil {
+		err = c.writeSpooled(r)
+	}
 	if err != nil {
 		c.report(err)
 	}

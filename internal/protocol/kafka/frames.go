@@ -15,6 +15,7 @@ import (
 
 	"galgo/internal/broker/limits"
 	"galgo/internal/protocol/transport"
+	"galgo/internal/sys/buffer"
 )
 
 const (
@@ -277,10 +278,11 @@ func (c *connection) write(r *request, response kmsg.Response) error {
 		defer recycleResponseBuffer(buffer)
 	}
 	if r.encoded != nil {
-		return c.writeFrame(r.encoded(frame))
+		pieces, held := r.encoded(frame)
+		return c.writeFrame(r, pieces, held)
 	}
 	if n := transport.TryWrite(c.socket, frame); n < len(frame) { // Only a write that waits needs a deadline, and can stall.
-		return c.writeFrame(net.Buffers{frame[n:]}, cap(frame))
+		return c.writeFrame(r, net.Buffers{frame[n:]}, cap(frame))
 	}
 	return nil
 }
@@ -291,19 +293,24 @@ func recycleResponseBuffer(buffer *[]byte) {
 	}
 }
 
-func (c *connection) writeFrame(pieces net.Buffers, held int) error {
+// writeFrame leaves an oversize response in request.spooled, if it can.
+func (c *connection) writeFrame(r *request, pieces net.Buffers, held int) error {
+	if buffer.IsOversize(held) {
+		r.spooled = c.conn.SpoolWhole(r.session, pieces...)
+	}
+	if r.spooled != nil {
+		return nil
+	}
 	c.socket.SetWriteDeadline(time.Now().Add(frameTime))
 	c.stalls.begin(held)
 	defer c.stalls.end(held)
-	delivery := c.conn.Deliver(held, c.Close)
-	defer delivery.End()
+	defer c.conn.Hold(held, c.Close).End()
 	for left := totalSize(pieces); left > 0; {
 		n, rest, err := c.writeSome(pieces, left)
 		if err != nil {
 			return err
 		}
 		c.stalls.moved(n)
-		delivery.Moved()
 		pieces, left = rest, left-n
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/authn"
+	"galgo/internal/broker/spool"
 	"galgo/internal/sys/buffer"
 )
 
@@ -39,6 +40,7 @@ type request struct {
 	exclusive        bool        // see handle
 	flight           flight
 	encoded          func(frame []byte) (_ net.Buffers, held int) // if set, it returns what is written for the encoded response, and its memory
+	spooled          *spool.File                                  // the response, if it is oversize
 	cleanups         []func()
 	closeReason      error // if set, the connection closes after this request for this reason
 	reserved         frameReservation

@@ -24,11 +24,16 @@ func newStalls(c *connection) stalls {
 // begin starts a wait for the client. response is the memory that the response takes, in bytes.
 func (s *stalls) begin(response int) {
 	slack := min(response, limits.WritePiece)
-	s.requestMemory.Begin(0, slack)
-	s.decodedMemory.Begin(0, slack)
+	s.beginForRequests(slack)
 	if response > smallFrame {
 		s.response.Begin(int64(response), slack)
 	}
+}
+
+// beginForRequests is begin for a response that takes no memory.
+func (s *stalls) beginForRequests(slack int) {
+	s.requestMemory.Begin(0, slack)
+	s.decodedMemory.Begin(0, slack)
 }
 
 func (s *stalls) moved(bytes int) {

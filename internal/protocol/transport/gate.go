@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"io"
 	"net"
 
 	"galgo/internal/sys/socket"
@@ -11,25 +12,10 @@ import (
 type Gate func() error
 
 // framedConn sends each frame as a message of its own, so it takes only whole frames.
-type framedConn interface{ WriteGated([][]byte, Gate) error }
-
-// WriteMost writes all but the end of some frames in steps, and calls moved after each. The caller writes the rest, which is
-// all of them if the connection takes only whole frames.
-func WriteMost(conn Conn, pieces net.Buffers, step int, moved func()) (rest net.Buffers, _ error) {
-	_, framed := conn.(framedConn)
-	for !framed && (len(pieces) > 1 || len(pieces[0]) > step) {
-		n := min(len(pieces[0]), step)
-		err := conn.WriteFrames(&net.Buffers{pieces[0][:n]})
-		if err != nil {
-			return nil, err
-		}
-		moved()
-		pieces[0] = pieces[0][n:]
-		if len(pieces[0]) == 0 {
-			pieces = pieces[1:]
-		}
-	}
-	return pieces, nil
+type framedConn interface {
+	WriteGated([][]byte, Gate) error
+	// WriteLong begins the frame with that header. fill writes all of it, and calls the gate that it gets.
+	WriteLong(header []byte, gate Gate, fill func(io.Writer, Gate) error) error
 }
 
 // WriteGated is WriteFrames for a server, with a gate in the last frame. The last piece must not be empty, nor hold a header.
@@ -44,15 +30,26 @@ func WriteGated(conn Conn, pieces net.Buffers, gate Gate) error {
 	if err := conn.WriteFrames(&most); err != nil {
 		return err
 	}
-	if s, ok := conn.(interface{ drain() error }); ok {
-		if err := s.drain(); err != nil {
-			return err
-		}
-	}
-	if err := gate(); err != nil {
+	err := drained(conn, gate)()
+	if err != nil {
 		return err
 	}
 	return conn.WriteFrames(&end)
+}
+
+// drained makes a gate, which may be nil, wait until the written bytes have left.
+func drained(conn Conn, gate Gate) Gate {
+	s, ok := conn.(interface{ drain() error })
+	if !ok || gate == nil {
+		return gate
+	}
+	return func() error {
+		err := s.drain()
+		if err != nil {
+			return err
+		}
+		return gate()
+	}
 }
 
 // BacklogOf shows whether the peer may have left, or has not taken what was written. WriteGated finds that out.

@@ -34,6 +34,7 @@ const (
 const (
 	SpareLog = "spare.new"      // in the directory of a log: its next file, while that is being zeroed
 	Spill    = "compaction.tmp" // see ShardSpill
+	Response = "response.tmp"   // an oversize response; the name is removed before the first write
 )
 
 // Names lists the top-level files and directories that hold a node's state.

@@ -146,7 +146,7 @@ func (r *Reply) Memory() int {
 func (p *Plan) KeepOnly(r *Reply) {
 	p.releaseTail()
 	const slack = 8 << 10                                                     // A copy would not be worth its time.
-	hidesTurn := buffer.IsOversize(r.Memory()) && !buffer.IsOversize(r.Bytes) // Only an oversize response gives way to others.
+	hidesTurn := buffer.IsOversize(r.Memory()) && !buffer.IsOversize(r.Bytes) // Only an oversize response is moved to disk.
 	if r.Memory() <= 2*r.Bytes+slack && !hidesTurn {
 		return
 	}

@@ -25,7 +25,7 @@ const (
 
 func classOf(name string) class {
 	switch base := path.Base(name); {
-	case base == layout.SpareLog, base == layout.Spill:
+	case base == layout.SpareLog, base == layout.Spill, base == layout.Response:
 		return optional
 	case strings.HasPrefix(name, layout.Groups+"/"):
 		return segment

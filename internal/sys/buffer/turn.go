@@ -89,12 +89,12 @@ const (
 // HoldTimeout is how long a batch may keep its turn for the sake of a client while others wait. It is less than the wait of a poll.
 const HoldTimeout = 3 * time.Second
 
-// Awaited reports who has just been refused a turn. Whoever keeps a batch for a client must ask, and give way after HoldTimeout.
-func Awaited() (byReplication, byOthers bool) {
+// Awaited reports whether somebody has just been refused a turn. Whoever keeps a batch for a client must ask, and give way after HoldTimeout.
+func Awaited() bool {
 	turns.Lock()
 	defer turns.Unlock()
 	now := time.Now()
-	return now.Before(turns.claimedUntil), now.Before(turns.awaitedUntil)
+	return now.Before(turns.claimedUntil) || now.Before(turns.awaitedUntil)
 }
 
 // Admit returns a turn for size bytes once they have room and, if they are oversize, their turn. After the timeout it returns nil

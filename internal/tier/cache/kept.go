@@ -74,12 +74,12 @@ func (c *Cache) keep(e *entry, l *load) {
 
 // expire drops a kept batch when its time is over.
 func (c *Cache) expire(e *entry, loadedAt time.Time) {
-	byReplication, byOthers := memory.Awaited()
+	awaited := memory.Awaited()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := c.o.Clock.Now()
 	age, idle := now.Sub(loadedAt), now.Sub(e.usedAt)
-	yields := (byReplication || byOthers) && (age >= memory.HoldTimeout || e.taken && idle >= keptLinger)
+	yields := awaited && (age >= memory.HoldTimeout || e.taken && idle >= keptLinger)
 	if e.state == loaded && !yields && idle < keptMax && c.life.Err() == nil || e.state == unreadable && age < unreadableAge {
 		c.o.Clock.AfterFunc(keptLinger/2, func() { c.expire(e, loadedAt) })
 		return

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"io"
 	"net"
 	"slices"
 	"sync"
@@ -198,6 +199,35 @@ func (r *quicServerConn) WriteFrames(pieces *net.Buffers) error {
 
 func (r *quicServerConn) WriteGated(pieces [][]byte, gate transport.Gate) error {
 	return r.frame.dialect.responses.eachGated(pieces, gate, r.writeResponse)
+}
+
+func (r *quicServerConn) WriteLong(header []byte, gate transport.Gate, fill func(io.Writer, transport.Gate) error) error {
+	stream := r.take(func(w *quicRequest) bool { return r.frame.dialect.matches(header, w.header[:]) })
+	if stream == nil {
+		return nil
+	}
+	err := fill(longResponse{r, stream}, gate)
+	_, cancelled := errors.AsType[*quic.StreamError](err)
+	if cancelled {
+		return nil
+	}
+	if err == nil {
+		stream.Close() // It fails only if the peer has cancelled the stream meanwhile.
+	}
+	return err
+}
+
+// longResponse gives each write to a stream the current deadline of the connection.
+type longResponse struct {
+	conn   *quicServerConn
+	stream *quic.Stream
+}
+
+func (l longResponse) Write(p []byte) (int, error) {
+	l.conn.mu.Lock()
+	l.stream.SetWriteDeadline(l.conn.writeDeadline)
+	l.conn.mu.Unlock()
+	return l.stream.Write(p)
 }
 
 // Backlog also counts as closed while the peer has cancelled the stream of a request.

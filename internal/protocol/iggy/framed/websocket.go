@@ -113,6 +113,22 @@ func (m *webSocketConn) WriteGated(pieces [][]byte, gate transport.Gate) error {
 	return m.frame.dialect.responses.eachGated(pieces, gate, m.writeMessage)
 }
 
+func (m *webSocketConn) WriteLong(_ []byte, gate transport.Gate, fill func(io.Writer, transport.Gate) error) error {
+	m.writing.Lock()
+	defer m.writing.Unlock()
+	if gate != nil {
+		gate = m.drained(gate)
+	}
+	w, err := m.ws.Writer(context.Background(), websocket.MessageBinary)
+	if err == nil {
+		err = fill(w, gate)
+	}
+	if err != nil {
+		return err
+	}
+	return w.Close()
+}
+
 func (m *webSocketConn) Backlog() socket.Backlog { return socket.BacklogOf(m.Conn) }
 
 func (m *webSocketConn) drained(gate transport.Gate) transport.Gate {
