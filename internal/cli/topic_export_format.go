@@ -3,6 +3,8 @@ package cli
 import (
 	"errors"
 	"fmt"
+
+	"galgo/internal/message/messageline"
 )
 
 const (
@@ -18,8 +20,8 @@ type exportMarker struct {
 	Removed  *offsetRange `json:"galgo_export_removed,omitempty"`
 	Extended *offsetRange `json:"galgo_export_extended,omitempty"`
 	// Schema comes before the first message that names it, and again before the first that it decodes, if that is a later one.
-	Schema *exportedSchema `json:"galgo_export_schema,omitempty"`
-	End    bool            `json:"galgo_export_end,omitempty"`
+	Schema *messageline.Schema `json:"galgo_export_schema,omitempty"`
+	End    bool                `json:"galgo_export_end,omitempty"`
 }
 
 // exportPlan lists the offsets in an export. While an export is written or read, it lists the

@@ -8,7 +8,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"uuid"
 
 	"galgo"
 	"galgo/client"
@@ -31,36 +30,20 @@ func (p *exportedProtection) denies(entry string) bool {
 	return slices.Contains(p.Denied, entry) || slices.Contains(p.Denied, principal)
 }
 
-// exportedSchema says what an id or a GUID in the keys or the values means. One that the user may not read has no subject and no sum.
-type exportedSchema struct {
-	ID      uint32    `json:"id,omitempty"`
-	GUID    uuid.UUID `json:"guid,omitzero"`
-	IsKey   bool      `json:"is_key,omitempty"`
-	Subject string    `json:"subject"`
-	Version uint32    `json:"version"`
-	Sum     string    `json:"sha256"` // of its type, its text and those that it imports
-	// Decoded says that the topic's readers decode the next message by it. They ignore the ids of other topics.
-	Decoded bool `json:"decoded,omitempty"`
-}
-
-func (s *exportedSchema) ref() payload.Ref {
-	return payload.Ref{IsKey: s.IsKey, ID: s.ID, GUID: s.GUID}
-}
-
 // topicMeaning looks these up for one topic.
 type topicMeaning struct {
 	topic  partitionRef
 	name   string
 	reader *payload.Decoder
 
-	seen    map[payload.Ref]*exportedSchema
+	seen    map[payload.Ref]*messageline.Schema
 	lastID  uint32 // no schema has a higher one
 	decoder record.Decoder
 }
 
 func newTopicMeaning(topic partitionRef, name string, values *valueDecoder) *topicMeaning {
 	values.useCluster(topic.client)
-	return &topicMeaning{topic: topic, name: name, reader: &values.decoder, seen: map[payload.Ref]*exportedSchema{}, lastID: math.MaxUint32}
+	return &topicMeaning{topic: topic, name: name, reader: &values.decoder, seen: map[payload.Ref]*messageline.Schema{}, lastID: math.MaxUint32}
 }
 
 // isHidden reports whether a server does not tell this user, or is Apache Iggy.
@@ -101,7 +84,7 @@ func (t *topicMeaning) protection(ctx context.Context) (p exportedProtection, _ 
 }
 
 // schemaOf returns nil if the id or the GUID means nothing.
-func (t *topicMeaning) schemaOf(ctx context.Context, ref payload.Ref) (*exportedSchema, error) {
+func (t *topicMeaning) schemaOf(ctx context.Context, ref payload.Ref) (*messageline.Schema, error) {
 	registry := t.topic.client.Admin().Schemas()
 	found, err := registry.OfRecord(ctx, client.RecordSchemaRequest{Topic: t.name, IsKey: ref.IsKey, ID: ref.ID, GUID: ref.GUID})
 	if err == nil && found.Schema == nil {
@@ -112,7 +95,7 @@ func (t *topicMeaning) schemaOf(ctx context.Context, ref payload.Ref) (*exported
 		found.Schema = new(client.Schema)
 		*found.Schema, err = registry.ByID(ctx, ref.ID, "") // A deserializer takes the schema of any topic.
 	}
-	named := &exportedSchema{ID: ref.ID, GUID: ref.GUID, IsKey: ref.IsKey}
+	named := &messageline.Schema{ID: ref.ID, GUID: ref.GUID, IsKey: ref.IsKey}
 	code, _ := galgo.CodeOf(err)
 	switch {
 	case code == galgo.CodeUnauthorized:
@@ -129,7 +112,7 @@ func (t *topicMeaning) schemaOf(ctx context.Context, ref payload.Ref) (*exported
 }
 
 // newSchemasOf returns the schemas of a message that no earlier one has had, or that have decoded none.
-func (t *topicMeaning) newSchemasOf(ctx context.Context, m *galgo.Message) (schemas []exportedSchema, err error) {
+func (t *topicMeaning) newSchemasOf(ctx context.Context, m *galgo.Message) (schemas []messageline.Schema, err error) {
 	var r galgo.Record
 	t.decoder.Decode(*m, &r)
 	for _, isKey := range []bool{true, false} {

@@ -16,6 +16,7 @@ import (
 	"galgo/internal/cli/escape"
 	"galgo/internal/cli/human"
 	"galgo/internal/message/input"
+	"galgo/internal/message/messageline"
 	"galgo/internal/message/payload"
 )
 
@@ -104,11 +105,11 @@ type importer struct {
 	misplaced  uint64 // messages that are not in the partition of their key
 	progress   progressLines
 	meaning    *topicMeaning
-	consumed   *topicMeaning        // with GALGO_SCHEMA_REGISTRY, which may have decoded printed lines, but no export
-	ignored    map[payload.Ref]bool // ids by which the source has not decoded, and which mean something else here
-	announced  []*exportedSchema    // those that must decode the next message
-	isExport   bool                 // the input has markers, and so says what its schemas mean if it can
-	merged     mergedKeys           // only with --by-key, for a compacted topic
+	consumed   *topicMeaning         // with GALGO_SCHEMA_REGISTRY, which may have decoded printed lines, but no export
+	ignored    map[payload.Ref]bool  // ids by which the source has not decoded, and which mean something else here
+	announced  []*messageline.Schema // those that must decode the next message
+	isExport   bool                  // the input has markers, and so says what its schemas mean if it can
+	merged     mergedKeys            // only with --by-key, for a compacted topic
 }
 
 // open finds where the import begins in each partition.

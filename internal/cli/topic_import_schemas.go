@@ -26,8 +26,8 @@ func idTakenRemedy(ref payload.Ref) string {
 }
 
 // checkSchema compares what an id or a GUID means in the export and in this cluster.
-func (m *importer) checkSchema(ctx context.Context, want *exportedSchema) error {
-	ref := want.ref()
+func (m *importer) checkSchema(ctx context.Context, want *messageline.Schema) error {
+	ref := want.Ref()
 	has, err := m.meaning.schemaOf(ctx, ref)
 	const remedy = "copy the schemas first with galgo schema copy, or give --without schemas"
 	switch {
@@ -35,7 +35,7 @@ func (m *importer) checkSchema(ctx context.Context, want *exportedSchema) error 
 		return err
 	case want.Sum == "":
 		return fmt.Errorf("the messages have the %v, which their exporter may not read, so here it may mean another schema; export them as a user with the role viewer, or give --without schemas", ref)
-	case !want.Decoded && ref.ID != 0: // A binary number can look as if it began with the id of another topic.
+	case want.IsIgnored():
 		if has == nil || has.Sum != want.Sum {
 			m.ignored[ref] = true
 		}
@@ -73,7 +73,7 @@ func (m *importer) checkReadings(ctx context.Context, message *inputMessage) err
 		if err != nil {
 			return m.adviseOnMeaning(err)
 		}
-		if !slices.ContainsFunc(announced, func(s *exportedSchema) bool { return s.ref() == ref }) {
+		if !slices.ContainsFunc(announced, func(s *messageline.Schema) bool { return s.Ref() == ref }) {
 			continue
 		}
 		switch got, err := m.meaning.reader.Part(ctx, m.meaning.name, &r, isKey); {

@@ -137,11 +137,3 @@ func compareSums(ref payload.Ref, was, is string) error {
 	}
 	return nil
 }
-
-// Protection is a part of the first line of an export.
-type Protection struct {
-	Protected bool `json:"protected,omitempty"`
-	// Denied has the principals that are denied reads, with a host if only there. DeniedHidden means that there may be some, but the user may not list ACLs.
-	Denied       []string `json:"denied_readers,omitempty"`
-	DeniedHidden bool     `json:"denied_readers_hidden,omitempty"`
-}

@@ -48,9 +48,14 @@ func (s *sending) checkMarker(l *messageline.Line) error {
 	if l.MarkerName == messageline.MarkerPrefix && json.Unmarshal(l.Marker, &begin) != nil {
 		return httpapi.Invalid(l.MarkerName, "the first line of the export is corrupt")
 	}
+	var schema messageline.Schema
+	isSchema := l.MarkerName == messageline.MarkerPrefix+"_schema"
+	if isSchema && json.Unmarshal(l.Marker, &schema) != nil {
+		return httpapi.Invalid(l.MarkerName, "a line of the export that names a schema is corrupt")
+	}
 	var needs string
 	switch {
-	case l.MarkerName == messageline.MarkerPrefix+"_schema" && !isIgnoredID(l.Marker) && !slices.Contains(s.without, withoutSchemas):
+	case isSchema && !schema.IsIgnored() && !slices.Contains(s.without, withoutSchemas):
 		needs = withoutSchemas
 	case (begin.DeniedHidden || len(begin.Denied) > 0) && !slices.Contains(s.without, "denials"):
 		needs = "denials"
@@ -60,17 +65,6 @@ func (s *sending) checkMarker(l *messageline.Line) error {
 		return nil
 	}
 	return refuseCopy("the export names what this topic may lack: " + needs).Advise("galgo topic import checks that; " + withoutName + "=" + needs + " stores the messages anyway")
-}
-
-// isIgnoredID reports whether a schema's marker says that the readers of the exported topic did not decode by its id. Its messages are
-// then checked as any copies are.
-func isIgnoredID(marker []byte) bool {
-	var s struct {
-		ID      uint32 `json:"id"`
-		Sum     string `json:"sha256"`
-		Decoded bool   `json:"decoded"`
-	}
-	return json.Unmarshal(marker, &s) == nil && s.ID != 0 && s.Sum != "" && !s.Decoded
 }
 
 func refuseCopy(reason string) *httpapi.Error {
