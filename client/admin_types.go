@@ -1010,6 +1010,8 @@ type RecordSchemaRequest struct {
 	IsKey bool     `json:"is_key"`
 	ID    uint32   `json:"id"`
 	GUID  [16]byte `json:"guid,omitzero"`
+	// SoFar has the node respond by what it has applied. That needs no quorum, and may lack the latest registrations.
+	SoFar bool `json:"so_far,omitempty"`
 }
 
 // RecordSchema is the result of [Schemas.OfRecord].

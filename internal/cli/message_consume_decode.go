@@ -75,6 +75,7 @@ type valueDecoder struct {
 	e       *env
 	decoder payload.Decoder
 	failed  uint64
+	soFar   bool // see client.RecordSchemaRequest
 	// warned has the topics of warnOfForeignID. It is nil if another registry is set, which is expected to have the ids.
 	warned map[string]bool
 	// foreign is the first id of the current value that a subject lacks, although the cluster has given it.
@@ -95,7 +96,7 @@ func (v *valueDecoder) useCluster(c *client.Client) {
 		return
 	}
 	v.decoder.Cluster.Lookup = func(ctx context.Context, ref payload.Ref) (payload.Found, error) {
-		found, err := c.Admin().Schemas().OfRecord(ctx, client.RecordSchemaRequest(ref))
+		found, err := c.Admin().Schemas().OfRecord(ctx, client.RecordSchemaRequest{Topic: ref.Topic, IsKey: ref.IsKey, ID: ref.ID, GUID: ref.GUID, SoFar: v.soFar})
 		code, _ := galgo.CodeOf(err)
 		if code == galgo.CodeInvalidCommand { // Apache Iggy has no registry, and its binary values may begin with a zero too.
 			return payload.Found{}, nil

@@ -83,6 +83,9 @@ func tail(ctx context.Context, e *env, f *tailFlags, args []string) (err error) 
 	out.selector = newSelector(e, filter)
 	return e.inTopic(ctx, args, func(limited context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 		out.namer = newSchemaNamer(e, partitionRef{c, stream, topic, 0})
+		if out.json {
+			out.namer.findName(limited) // Later there may be no quorum.
+		}
 		if !f.raw {
 			if err := out.useSchemas(limited, e, c, stream, topic); err != nil {
 				return err

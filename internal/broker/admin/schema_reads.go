@@ -204,9 +204,13 @@ func (c Caller) getTopicSchemas(r adminapi.TopicSchemasRequest) (found adminapi.
 }
 
 func (c Caller) findRecordSchema(r adminapi.RecordSchemaRequest) (found adminapi.RecordSchema, _ error) {
-	registry := c.registry()
-	e, err := registry.OfRecord(payload.Ref(r))
-	found.Expected = registry.HasSubject(payload.Ref(r))
+	registry, ref := c.registry(), payload.Ref{Topic: r.Topic, IsKey: r.IsKey, ID: r.ID, GUID: r.GUID}
+	find := registry.OfRecord
+	if r.SoFar {
+		find = registry.OfRecordSoFar
+	}
+	e, err := find(ref)
+	found.Expected = registry.HasSubject(ref)
 	if e.Schema == nil {
 		found.LastID = registry.LastID()
 		return found, err

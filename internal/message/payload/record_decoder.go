@@ -94,7 +94,7 @@ func (d *Decoder) Value(ctx context.Context, topic string, r *galgo.Record) Deco
 		}
 		// A binary number can look as if it began with an id, but not in a header, nor among values that have a schema.
 		if r.Header(RefHeader(false)) != nil || expected {
-			return Decoded{Format: Unknown, Err: fmt.Errorf("the value has %v, which the subject %s lacks; register that schema there, or name the registry that has it", ref, ref.Subject())}
+			return Decoded{Format: Unknown, Err: fmt.Errorf("the value has %v, which the subject %s lacks; if this cluster gave the id, register that schema there; otherwise run galgo schema copy, or name the registry that has it", ref, ref.Subject())}
 		}
 		if d.RequireSchema {
 			return Decoded{}
@@ -166,12 +166,17 @@ func (d *Decoder) byRegistry(ctx context.Context, ref Ref, body afterRef, r *gal
 		return missing, expected
 	}
 	decoded := d.run(ctx, found.Schema.parsed, body.of(found.Schema.parsed), true)
-	// A subject of no topic counts only if it is named after the record, and that fits: the id may be another registry's.
-	if ref.ID != 0 && !strings.Contains(found.Subject, "-") && (decoded.Err != nil || decoded.Schema != found.Subject) && ctx.Err() == nil {
+	if found.mustFit(ref) && !found.fits(decoded) && ctx.Err() == nil {
 		return missing, expected
 	}
 	return decoded, expected
 }
+
+// mustFit reports whether the subject is of no topic. It then counts only if it fits the record, because the id may be another registry's.
+func (f Found) mustFit(ref Ref) bool { return ref.ID != 0 && !strings.Contains(f.Subject, "-") }
+
+// fits reports whether the subject is named after the record that its schema has decoded.
+func (f Found) fits(d Decoded) bool { return d.Err == nil && d.Schema == f.Subject }
 
 // inCluster looks in the subjects of the topic, and then in those of the topics that the record came from.
 func (d *Decoder) inCluster(ctx context.Context, ref Ref, r *galgo.Record) (_ Found, expected bool, _ error) {

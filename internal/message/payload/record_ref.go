@@ -80,12 +80,24 @@ func CutID(data []byte) (id uint32, guid [16]byte, rest []byte, ok bool) {
 
 // RefIn returns how a record names the schema of its key or its value. It has no Topic, and is empty if it names none.
 func RefIn(r *galgo.Record, isKey bool) Ref {
+	ref, _ := cutRef(r, isKey)
+	return ref
+}
+
+func cutRef(r *galgo.Record, isKey bool) (Ref, afterRef) {
 	ref, data := Ref{IsKey: isKey}, r.Value
 	if isKey {
 		data = r.Key
 	}
-	ref.cut(r.Header(RefHeader(isKey)), data)
-	return ref
+	body, _ := ref.cut(r.Header(RefHeader(isKey)), data)
+	return ref, body
+}
+
+// IDIn returns the id by which a key or a value names its schema, or 0. header is that of RefHeader, or nil.
+func IDIn(header, data []byte) uint32 {
+	var ref Ref
+	ref.cut(header, data)
+	return ref.ID
 }
 
 // cut sets the id or the GUID, from the header or else from the data. Serializers write a GUID only into the header.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"strings"
 
 	"galgo"
 )
@@ -23,27 +22,22 @@ func sumOf(f Format, sources []Source) string {
 }
 
 // Sum returns the sum of the cluster's schema by which the readers of a topic decode a key or a value, or "" if they look for none.
-// With an error it is UnknownSum.
+// With an error it is UnknownSum. It asks no other registry.
 func (d *Decoder) Sum(ctx context.Context, topic string, r *galgo.Record, isKey bool) (string, error) {
-	ref := RefIn(r, isKey)
+	ref, body := cutRef(r, isKey)
 	if ref.IsEmpty() {
 		return "", nil
 	}
 	ref.Topic = topic
 	found, expected, err := d.inCluster(ctx, ref, r)
+	if found.Schema != nil && found.mustFit(ref) && !found.fits(d.run(ctx, found.Schema.parsed, body.of(found.Schema.parsed), true)) {
+		found.Schema, err = nil, ctx.Err()
+	}
 	switch {
 	case err != nil, found.Schema == nil && expected && !isKey: // A binary key can look as if it began with an id.
 		return UnknownSum, err
 	case found.Schema == nil:
 		return "", nil
-	case ref.ID != 0 && !strings.Contains(found.Subject, "-"): // Only decoding tells whether a subject of no topic counts.
-		part, err := d.Part(ctx, topic, r, isKey)
-		if err != nil {
-			return UnknownSum, err
-		}
-		if part.Schema != found.Subject {
-			return "", nil
-		}
 	}
 	return found.Schema.sum, nil
 }
