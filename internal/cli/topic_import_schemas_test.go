@@ -129,6 +129,44 @@ func TestAnImportReadsLinesAsTheyWerePrinted(t *testing.T) {
 	there.pipe(there.must("consume s.from --to end --key k -o json").stdout, "topic import s to --append", ExitError, "galgo schema register s.to-key")
 }
 
+func TestALaterSchemaDoesNotGetTheIDOfAStoredMessage(t *testing.T) {
+	t.Parallel()
+	for name, line := range map[string]string{
+		"value":  `{"partition":1,"offset":0,"base64":"AAAAAAEGYWRhCg=="}`,
+		"key":    `{"partition":1,"offset":0,"key_base64":"AAAAAAEC","text":"v"}`,
+		"header": `{"partition":1,"offset":0,"base64":"BmFkYQo=","headers":[{"key":"__value_schema_id","type":"raw","value":"0000000001"}]}`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			x := newCopying(t)
+			x.pipe(`{"partition":1,"text":"plain"}`+"\n"+line, "topic import s to --without schemas", ExitOK, "")
+			if id := x.register("s.to-value", staffSchema).ID; id < 1_000_000 {
+				t.Fatalf("the schema has the id %d, want one far from the stored 1", id)
+			}
+			if name != "key" {
+				x.pipe("", "consume s.to --to end", ExitError, "galgo schema copy")
+			}
+		})
+	}
+}
+
+func TestIDsStayLowUnlessATopicMayHaveThem(t *testing.T) {
+	t.Parallel()
+	x := newCopying(t)
+	x.fill(0, galgo.Message{Payload: []byte("plain")}, galgo.Message{Payload: []byte{0, 1, 2, 3, 4, 5}})
+	first := x.register("s.from-value", `"int"`)
+	x.pipe("5", "produce s.from", ExitOK, "")
+	if second := x.register("s.from-value", `"long"`); first.ID != 1 || second.ID != 2 {
+		t.Fatalf("the ids are %d and %d, want 1 and 2", first.ID, second.ID)
+	}
+	for range 33 { // more than a registration reads
+		x.fill(1, galgo.Message{Payload: make([]byte, 512<<10)})
+	}
+	if id := x.register("s.from-value", `"double"`).ID; id < 1_000_000 {
+		t.Fatalf("the id is %d, which the unread messages may have", id)
+	}
+}
+
 func TestALineHasNoSumOfADeniedSchema(t *testing.T) {
 	t.Parallel()
 	x := newCopying(t)

@@ -34,7 +34,10 @@ func checkSubjectLevel(level schema.Level, change subjects.Change) error {
 	if c, ok := change.(*subjects.Configuration); ok && c.To.ValidateNew != 0 {
 		return level.Require(schema.LenientSchemas)
 	}
-	if r, ok := change.(*subjects.Registration); ok && r.Supersedes {
+	switch r, ok := change.(*subjects.Registration); {
+	case ok && r.Apart:
+		return level.Require(schema.IDsApart)
+	case ok && r.Supersedes:
 		return level.Require(schema.Superseding)
 	}
 	return level.Require(schema.Schemas)

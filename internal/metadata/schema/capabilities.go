@@ -66,6 +66,7 @@ var (
 	CopiedLosses    = since(Level7, "a mirror whose copy knows which messages only a queue has kept")
 	RestoredLosses  = since(Level7, "a backup that knows which messages only a queue has kept")
 	QueueFloors     = since(Level7, "a floor below 64 KiB for a queue that exceeds its share of the memory")
+	IDsApart        = since(Level7, "a schema id far from those that stored messages may have")
 	OneRetention    = since(Level7, "a limit of retention that means the same under each of its names")
 )
 

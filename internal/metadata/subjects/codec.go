@@ -15,6 +15,7 @@ const (
 	kindConfiguration
 	kindReservation
 	kindSuperseding
+	kindApart
 )
 
 // DecodeChange reads
@@ -22,7 +23,8 @@ const (
 //	size  field
 //	   1  version     1
 //	   1  kind        1: a registration; 2: a deletion; 3: a configuration; 4: a reservation of ids;
-//	                  5 (level 6): a registration that supersedes, with the fields of kind 1
+//	                  5 (level 6): a registration that supersedes, with the fields of kind 1;
+//	                  6 (level 7): one whose id is apart, likewise
 //	 2+n  name        the subject or the context, as ":.context:subject"; in the default context only the subject
 //	   8  seen        kinds 1 and 2: the last op that the proposer has seen
 //	   4  number      kinds 1 and 2: of the version; 0 for the next one, or for all
@@ -30,6 +32,7 @@ const (
 //	   4  id          kind 1: 0 unless it is imported
 //	  32  sum, guid   kind 1: the guid is zero unless it is imported
 //	   n  definition  kind 1: as in the snapshot
+//	   1  supersedes  kind 6
 //	   1  permanent   kind 2
 //	   6  from, to    kind 3: each as checked; 0 is inherited
 //	   1  force       kind 3
@@ -38,8 +41,10 @@ func DecodeChange(body []byte) (c Change, _ error) {
 	r := stored.NewReader("alter subject body", body)
 	r.Version(stored.BodyVersion)
 	switch kind, name := r.Uint8(), readName(r); kind {
-	case kindRegistration, kindSuperseding:
-		c = &Registration{Name: name, Supersedes: kind == kindSuperseding, Seen: r.Uint64(), Version: r.Uint32(), Checked: readSettings(r), ID: r.Uint32(), Sum: r.Array16(), GUID: r.Array16(), Definition: readDefinition(r)}
+	case kindRegistration, kindSuperseding, kindApart:
+		added := &Registration{Name: name, Apart: kind == kindApart, Seen: r.Uint64(), Version: r.Uint32(), Checked: readSettings(r), ID: r.Uint32(), Sum: r.Array16(), GUID: r.Array16(), Definition: readDefinition(r)}
+		added.Supersedes = kind == kindSuperseding || added.Apart && r.Bool()
+		c = added
 	case kindDeletion:
 		c = &Deletion{Name: name, Seen: r.Uint64(), Version: r.Uint32(), Permanent: r.Bool()}
 	case kindConfiguration:
@@ -54,12 +59,19 @@ func DecodeChange(body []byte) (c Change, _ error) {
 
 func (r *Registration) Append(b []byte) []byte {
 	kind := uint8(kindRegistration)
-	if r.Supersedes {
+	switch {
+	case r.Apart:
+		kind = kindApart
+	case r.Supersedes:
 		kind = kindSuperseding
 	}
 	b = le.AppendUint32(le.AppendUint64(appendHead(b, kind, r.Name), r.Seen), r.Version)
 	b = le.AppendUint32(appendSettings(b, r.Checked), r.ID)
-	return AppendDefinition(append(append(b, r.Sum[:]...), r.GUID[:]...), &r.Definition)
+	b = AppendDefinition(append(append(b, r.Sum[:]...), r.GUID[:]...), &r.Definition)
+	if r.Apart {
+		return stored.AppendBool(b, r.Supersedes)
+	}
+	return b
 }
 
 func (d *Deletion) Append(b []byte) []byte {

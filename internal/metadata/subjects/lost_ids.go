@@ -18,6 +18,9 @@ const (
 	lateIDsMax  = 1 << 28
 )
 
+// usualIDsMax is the least that IDsLost returns for the time since 1970. Registries that count from 1 or from 100,000 stay below it.
+const usualIDsMax = idsPerLoss + earlyIDsMax
+
 // IDsLost returns how many ids each context may have given between two times, in µs.
 func IDsLost(since, until uint64) uint32 {
 	micros := until - min(since, until)

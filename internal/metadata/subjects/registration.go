@@ -17,6 +17,8 @@ type Registration struct {
 	GUID        Hash
 	// Supersedes removes the earlier, softly deleted versions of the subject that have the same id, unless a schema refers to them.
 	Supersedes bool
+	// Apart takes a new id from far above those that other registries give, because stored messages may have the next one.
+	Apart bool
 
 	Sum Hash
 	Definition
@@ -41,6 +43,13 @@ func (r *Registration) Existing(v *View) *Version {
 	return found
 }
 
+// GetsUsualID reports whether the registration gets a new id, and one that other registries give too.
+func (r *Registration) GetsUsualID(v *View) bool {
+	last := v.LastID(r.Name.Context)
+	id, _ := r.chooseID(v, 0) // After an error it is 0.
+	return r.ID == 0 && id > last && last < usualIDsMax
+}
+
 func (r *Registration) plan(v *View, by Stamp) (e effect, _ error) {
 	if e.registered = r.Existing(v); e.registered != nil {
 		return e, nil
@@ -51,7 +60,11 @@ func (r *Registration) plan(v *View, by Stamp) (e effect, _ error) {
 	if err := cmp.Or(r.Name.CheckSubject(), r.Definition.Check(), r.checkMode(v)); err != nil {
 		return e, err
 	}
-	id, err := r.chooseID(v, by.Floor)
+	floor := by.Floor
+	if r.Apart { // It depends on the time, so that two clusters which both do this get different ids.
+		floor = max(floor, IDsLost(0, by.Timestamp))
+	}
+	id, err := r.chooseID(v, floor)
 	if err != nil {
 		return e, err
 	}

@@ -92,6 +92,25 @@ func (r *rig) reload() {
 	r.Table = loaded
 }
 
+func TestAnIDApartLeavesTheUsualOnesToImports(t *testing.T) {
+	r := newRig(t)
+	r.op = 1 << 40 // for a time after the first hour
+	r.wantVersion(1, 1, r.registration("a", "x"))
+	known, apart := r.registration("b", "x"), r.registration("b", "y")
+	if known.GetsUsualID(&r.View) || !apart.GetsUsualID(&r.View) {
+		t.Fatal("only a new schema gets a usual id")
+	}
+	apart.Apart, apart.Supersedes = true, true
+	id := r.want(0, apart).ID
+	if id <= usualIDsMax || r.registration("c", "z").GetsUsualID(&r.View) {
+		t.Fatalf("the id is %d, want it and all later ones above %d", id, usualIDsMax)
+	}
+	r.reload()
+	r.wantVersion(id+1, 1, r.registration("c", "z"))
+	r.want(0, r.configuration("d", Settings{Mode: Import}))
+	r.wantVersion(2, 1, r.imported("d", "w", 2, 1))
+}
+
 func TestIDsAreSharedInAContextAndNeverGivenAgain(t *testing.T) {
 	r := newRig(t)
 	r.wantVersion(1, 1, r.registration("a", "x"))

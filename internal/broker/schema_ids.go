@@ -1,0 +1,35 @@
+package broker
+
+import (
+	"context"
+	"time"
+
+	"galgo/internal/message/batch"
+	"galgo/internal/message/payload"
+	"galgo/internal/message/record"
+)
+
+// idSearchTime keeps a partition that cannot be read from failing a registration.
+const idSearchTime = 2 * time.Second
+
+// MayHaveIDs implements schemas.Conn. Keys and values both count, because readers look in all subjects of a topic.
+func (c registryConn) MayHaveIDs(ctx context.Context, fullName string, first, last uint32) bool {
+	view := c.View()
+	t, exists := view.TopicByFullName(fullName)
+	if !exists {
+		return false
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer c.broker.clock.AfterFunc(idSearchTime, cancel).Stop()
+	var r record.Record
+	has := func(data []byte, isKey bool) bool {
+		id := payload.IDIn(r.LastHeader(payload.RefHeader(isKey)), data)
+		return first <= id && id <= last
+	}
+	own := c.Fork(c.Protocol) // Another goroutine of the connection may be reading.
+	return !own.fetcher.Lacks(ctx, view, t, func(m batch.Frame) bool {
+		r.Read(m.UserHeaders())
+		return has(r.Key, true) || has(m.Payload(), false)
+	})
+}
