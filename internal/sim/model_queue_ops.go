@@ -98,6 +98,9 @@ func (c *queueChange) apply() {
 		c.fail("Q13", "the op has the order %d, and the queue %+v", c.op.Rules.Order, q.Own)
 	}
 	c.q.order = c.op.Rules.Order
+	if c.op.Rules.HiddenKeys && !c.q.hiddenKeys {
+		c.q.assumeHiddenKeys()
+	}
 	for i := range c.op.Steps {
 		if s, got := &c.op.Steps[i], &c.reply.Results[i]; s.Action != queue.Take {
 			c.step(s, got)

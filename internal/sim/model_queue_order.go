@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -50,13 +51,35 @@ func (c *queueChange) keyOf(at *storedSend, i int, offset uint64) uint64 {
 	switch {
 	case c.q.order == queue.Unordered:
 		return 0
+	case key == nil && c.q.hiddenKeys && !c.op.Rules.HiddenKeys && at.send.delivery(i) != malformedTime:
 	case key != nil || isRecord || !note.present:
 		return queue.HashKey(key)
-	case note.absent && slices.ContainsFunc(c.op.Scan.Runs, hasNone):
+	case note.absent && !c.op.Rules.HiddenKeys && slices.ContainsFunc(c.op.Scan.Runs, hasNone):
 		return 0
 	}
 	c.w.cover.QueueHiddenKeys++
 	return queue.AnyKey
+}
+
+// assumeHiddenKeys gives queue.AnyKey to the messages that were scanned without a key, unless they are dead.
+func (q *queueModel) assumeHiddenKeys() {
+	q.hiddenKeys, q.rewound = true, maps.Clone(q.rewound)
+	for _, m := range q.all() {
+		if m.key == 0 && !m.isDead() {
+			m.key = queue.AnyKey
+		}
+	}
+	overlap := q.busyKeys()[queue.AnyKey]
+	for _, m := range q.all() {
+		m.overlaps = overlap && m.isInProgress()
+	}
+	for offset, m := range q.rewound {
+		if m.state == queue.Ready {
+			m.state = queue.Waiting
+		}
+		m.key = cmp.Or(m.key, queue.AnyKey)
+		q.rewound[offset] = m
+	}
 }
 
 // busyKeys returns those of which no further message may start.
@@ -105,18 +128,27 @@ func (c *queueChange) join(offset uint64, m *queuedMessage) {
 		return
 	}
 	c.w.cover.QueueKeyJoined++
+	if c.lineUp(offset, m) != queue.Waiting {
+		return
+	}
+	for at, later := range c.q.within(offset, queue.End) {
+		if (later.key == m.key || mayBeOneKey(later.key, m.key)) && later.state == queue.Ready && later.attempts == 0 {
+			c.lineUp(at, later)
+		}
+	}
+}
+
+// lineUp returns the state in which a message follows the earlier ones of its key.
+func (c *queueChange) lineUp(offset uint64, m *queuedMessage) queue.State {
+	m.overlaps = false
 	if _, lowest := c.q.census(); lowest[queue.Backlog] < offset {
 		c.change(m, queue.Backlog, 0)
 		c.q.rewound = maps.Clone(c.q.rewound)
 		c.q.rewound[offset] = queuedMessage{state: queue.Waiting, key: m.key}
-		return
+		return queue.Backlog
 	}
 	c.change(m, queue.Waiting, 0)
-	for _, later := range c.q.within(offset, queue.End) {
-		if (later.key == m.key || mayBeOneKey(later.key, m.key)) && later.state == queue.Ready && later.attempts == 0 {
-			c.change(later, queue.Waiting, 0)
-		}
-	}
+	return queue.Waiting
 }
 
 // advanceKeys makes each waiting message ready that can share its key with no busy one and no earlier waiting one.
@@ -139,7 +171,7 @@ func (a *appliedOp) advanceKeys(q *queueModel) {
 
 // checkOrder precedes the lease of a message. Only one that has been taken before may pass an earlier one, which has joined its key since.
 func (c *queueChange) checkOrder(offset uint64, m *queuedMessage) {
-	if m.key == 0 {
+	if m.key == 0 || m.overlaps {
 		return
 	}
 	isFirstTake := m.state == queue.Backlog || m.take == nil && c.g.imports.ended == 0 // An import forgets the takes.

@@ -26,6 +26,7 @@ type queuedMessage struct {
 	key      uint64 // as queue.Run.Key
 	time     uint64 // as queue.Run.Time; for a ready message, queueModel.takes when it returned
 
+	overlaps  bool        // it was in progress, as was one with a hidden key, when the queue began to keep those apart
 	take      *loggedTake // the last one
 	leasedTo  int64       // the true time before which its lease must not end
 	takenWith [2]uint64   // the numbers of the last takes that found it ready, the latest first
@@ -39,6 +40,8 @@ type queueModel struct {
 	first    uint64          // all below it are finished
 	counters queue.Counters
 	order    queue.Order // of the last op
+	// hiddenKeys means that some op has had queue.Rules.HiddenKeys.
+	hiddenKeys bool
 	// rewound has the messages that were pinned at a seek or have returned to the backlog, as retention must leave them. See
 	// awaitsReplay. A change replaces the map.
 	rewound map[uint64]queuedMessage
@@ -255,7 +258,7 @@ func (a *appliedOp) learn(reply *queue.Reply) {
 
 // restart begins a new epoch at an offset, below which only dead letters stay. Receipts of the old one count towards a counter.
 func (a *appliedOp) restart(q *queueModel, at uint64, counter *int) {
-	fresh := queueModel{id: q.id, epoch: a.machine.Queues.Status(q.id).Epoch, counters: q.counters, order: q.order, takes: q.takes, rewound: q.pinsAtSeek()}
+	fresh := queueModel{id: q.id, epoch: a.machine.Queues.Status(q.id).Epoch, counters: q.counters, order: q.order, hiddenKeys: q.hiddenKeys, takes: q.takes, rewound: q.pinsAtSeek()}
 	fresh.skipTo(at)
 	for offset, m := range q.within(0, at) {
 		if m.isDead() {

@@ -117,7 +117,9 @@ func rulesOf(view *metadata.View, q *queues.Queue) queue.Rules {
 	for _, d := range settings.Backoff {
 		rules.Backoff = append(rules.Backoff, Millis(d))
 	}
-	if t := view.TopicOfQueue(q); t != nil && view.IsRetentionPaused(t) { // The dead letters may be what the topic was restored for.
+	t := view.TopicOfQueue(q)
+	rules.HiddenKeys = settings.Ordered && t != nil && t.Options.Configs.MayHideKeys() && view.Level().Has(schema.SettledKeys)
+	if t != nil && view.IsRetentionPaused(t) { // The dead letters may be what the topic was restored for.
 		rules.DeadAge = 0
 	}
 	if settings.Paused {

@@ -18,6 +18,9 @@ func (c *change) apply() []Result {
 	if c.order != c.op.Rules.Order {
 		c.setOrder(c.op.Rules.Order)
 	}
+	if c.op.Rules.HiddenKeys && !c.hiddenKeys {
+		c.assumeHiddenKeys()
+	}
 	results := make([]Result, len(c.op.Steps))
 	for i := range c.op.Steps {
 		results[i] = c.step(&c.op.Steps[i])
@@ -243,6 +246,9 @@ func (c *change) scan() {
 			r.Time = c.clocks.in(Retrying, r.Time-min(r.Time, now))
 		case r.State == Dead && r.Time == 0:
 			r.Time, c.Died = now, c.Died+r.Len()
+		}
+		if r.Key == 0 && r.State != Dead && c.hiddenKeys && !c.op.Rules.HiddenKeys { // Its node has not heard of them yet.
+			r.Key = AnyKey
 		}
 		c.rewound.remove(c.next, r.From) // These offsets have no messages.
 		c.add(r)

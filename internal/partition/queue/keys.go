@@ -49,7 +49,7 @@ func (o Order) occupies(s State) bool {
 type keyIndex struct {
 	busy    map[uint64]uint64 // messages
 	busySum uint64
-	// unstarted has the end of a key's Ready message if that has had no attempt.
+	// unstarted has the end of a key's Ready message if that has had no attempt. AnyKey may have several, and is not looked up.
 	unstarted map[uint64]uint64
 	// waiting may have offsets that have left that state since, so that a removal needs no search.
 	waiting map[uint64]spans
@@ -202,6 +202,24 @@ func (q *queue) setOrder(order Order) {
 	}
 }
 
+// assumeHiddenKeys gives AnyKey to the open messages without a key, because their scans have not looked for hidden ones. Those that
+// are in progress together stay so. Dead letters have been passed already, and would stop the whole partition under DeadStop.
+func (q *queue) assumeHiddenKeys() {
+	q.hiddenKeys = true
+	sets := slices.Clone(q.rewound)
+	for _, s := range openStates {
+		sets = append(sets, &q.sets[s])
+	}
+	for _, set := range sets {
+		for _, r := range slices.DeleteFunc(slices.Collect(set.within(0, End)), func(r Run) bool { return r.Key != 0 }) {
+			set.remove(r.From, r.To)
+			r.Key = AnyKey
+			set.insert(r)
+		}
+	}
+	q.indexKeys()
+}
+
 // advanceKeys makes the next message of each free key Ready, as of a time in ms. An excluded key stays among the freed ones.
 func (q *queue) advanceKeys(now uint64) {
 	var excluded []uint64
@@ -278,29 +296,34 @@ func (c *change) begin(r Run) {
 	switch {
 	case !c.isOrdered(r):
 		c.makeReady(r, 0)
-	case c.sets[Backlog].lowest() < r.From: // An earlier message of its key may be there.
-		c.move(r, Run{State: Backlog})
-		c.rewound.add(Run{From: r.From, To: r.To, Key: r.Key, State: Waiting})
-	default:
-		c.move(r, Run{State: Waiting})
+	case c.lineUp(r) == Waiting:
 		c.giveWayTo(r)
 	}
+}
+
+// lineUp puts a run behind the earlier messages of its key, and returns its state there.
+func (c *change) lineUp(r Run) State {
+	if c.sets[Backlog].lowest() >= r.From {
+		c.move(r, Run{State: Waiting})
+		return Waiting
+	}
+	c.move(r, Run{State: Backlog}) // An earlier message of its key may be there.
+	c.rewound.add(Run{From: r.From, To: r.To, Key: r.Key, State: Waiting})
+	return Backlog
 }
 
 // giveWayTo has the later messages wait again that may have the key of a run, and are Ready without an attempt.
 func (c *change) giveWayTo(r Run) {
 	var later []Run
-	if r.Key == AnyKey {
-		later = slices.DeleteFunc(slices.Collect(c.sets[Ready].within(r.From, End)), func(l Run) bool { return l.Key == 0 || l.Attempts > 0 })
-	} else {
-		for _, key := range [...]uint64{r.Key, AnyKey} {
-			end := c.keys.unstarted[key]
-			if end > r.From {
-				later = append(later, Run{From: end - 1, To: end, Key: key, State: Ready})
-			}
-		}
+	switch end := c.keys.unstarted[r.Key]; {
+	case r.Key == AnyKey || c.isBusy(AnyKey):
+		later = slices.DeleteFunc(slices.Collect(c.sets[Ready].within(r.From, End)), func(l Run) bool {
+			return l.Key == 0 || l.Attempts > 0 || l.Key != r.Key && l.Key != AnyKey && r.Key != AnyKey
+		})
+	case end > r.From:
+		later = []Run{{From: end - 1, To: end, Key: r.Key, State: Ready}}
 	}
 	for _, l := range later {
-		c.move(l, Run{State: Waiting})
+		c.lineUp(l)
 	}
 }

@@ -55,6 +55,30 @@ func TestEachKeyHasOneMessageInProgress(t *testing.T) {
 	p.expect(take(2, 9), "1-2#1")
 }
 
+func TestNoHiddenKeyOvertakesTheMessagesThatWereScannedWithoutKeys(t *testing.T) {
+	p := newOrdered(t, DeadStop, "....")
+	p.expect(take(1, 3), "0-3#1")
+	p.do(p.ack(Reject, 1, 0, 1))
+	p.rules.HiddenKeys = true
+	p.sendKeys("?a")
+	p.expect(take(2, 9), "")
+	p.do(p.ack(Accept, 1, 1, 2))
+	p.expect(take(2, 9), "")
+	p.do(p.ack(Accept, 1, 2, 3))
+	p.expect(take(2, 9), "3-4#1")
+	p.do(p.ack(Accept, 2, 3, 4))
+	p.expect(take(2, 9), "4-5#1")
+	p.do(p.ack(Accept, 2, 4, 5))
+
+	p.sendKeys("..") // This scan has looked.
+	p.expect(take(2, 9), "5-8#1")
+	p.rules.HiddenKeys = false
+	p.sendKeys(".") // This one is from a node that lags.
+	p.expect(take(3, 9), "")
+	p.do(p.ack(Accept, 2, 5, 6))
+	p.expect(take(3, 9), "8-9#1")
+}
+
 func TestAMessageWithAHiddenKeyRunsAlone(t *testing.T) {
 	p := newOrdered(t, DeadPass, "aba??.ab")
 	p.expect(take(1, 9), "0-2#1")

@@ -58,6 +58,9 @@ type Rules struct {
 	DeadAge uint64 // ms after which a dead letter is discarded; 0 means never
 	// Redrives remembers up to ExportedMax exported runs, and counts Status.Copies.
 	Redrives bool
+
+	// HiddenKeys means that the queue is ordered, and that the scan has AnyKey wherever a key may be hidden. It needs feature level 7.
+	HiddenKeys bool
 }
 
 func (r *Rules) needsLevel6() bool { return r.Order != Unordered || r.DeadAge > 0 || r.Redrives }
@@ -189,7 +192,7 @@ func (op *Op) Validate() error {
 		weight += op.Steps[i].Weight()
 	}
 	if r := &op.Rules; weight > WeightMax || len(op.Scan.Runs) > ScanRunsMax || r.LeasedMax > LeasedMax || len(r.Backoff) > BackoffsMax ||
-		r.Order >= orders || r.DeadAge > TimeMax || slices.ContainsFunc(r.Backoff, func(ms uint64) bool { return ms > TimeMax }) {
+		r.Order >= orders || r.HiddenKeys && r.Order == Unordered || r.DeadAge > TimeMax || slices.ContainsFunc(r.Backoff, func(ms uint64) bool { return ms > TimeMax }) {
 		return errors.New("the steps, the scan or the rules exceed their limits")
 	}
 	if op.Floor != 0 && (!op.Crowded || op.Floor < FloorMin || op.Floor >= FloorMax) {
@@ -221,7 +224,7 @@ func (op *Op) Append(b []byte) []byte {
 		b = appendText(appendNumbers(b, uint64(s.Action), uint64(s.State), uint64(s.Count), s.Holder, s.Epoch, s.From, s.To, s.Time), s.Reason)
 	}
 	if r := &op.Rules; r.needsLevel6() {
-		b = appendNumbers(b, uint64(r.Order), r.DeadAge, bit(r.Redrives))
+		b = appendNumbers(b, uint64(r.Order), r.DeadAge, bit(r.Redrives)|bit(r.HiddenKeys)<<1)
 	}
 	return b
 }
@@ -236,7 +239,7 @@ func IDOf(op []byte) uint32 { return binary.LittleEndian.Uint32(op) }
 //	attempts, leased at most, backoffs: count and each
 //	scan: from, to, runs: count and each packed
 //	steps: count, and for each action, state, count, holder, epoch, from, to, time, reason: length and text
-//	unless all are 0: order, age of dead letters, redrives 0 or 1
+//	unless all are 0: order, age of dead letters, 1 for redrives plus 2 for hidden keys
 func DecodeOp(b []byte) (*Op, error) {
 	d := decoder{codec.NewReader("queue op", b)}
 	op := &Op{Queue: d.Uint32("queue"), Generation: d.number(), Sender: d.sender(), Repeated: d.number() == 1}
@@ -253,7 +256,9 @@ func DecodeOp(b []byte) (*Op, error) {
 	op.Scan = Scan{d.number(), d.number(), slices.Collect(d.runs)}
 	op.Steps = d.steps()
 	if d.Left() > 0 {
-		op.Rules.Order, op.Rules.DeadAge, op.Rules.Redrives = Order(d.number()), d.number(), d.number() == 1
+		op.Rules.Order, op.Rules.DeadAge = Order(d.number()), d.number()
+		flags := d.number()
+		op.Rules.Redrives, op.Rules.HiddenKeys = flags&1 != 0, flags&2 != 0
 	}
 	if err := d.endOf(b, op.Append); err != nil {
 		return nil, err

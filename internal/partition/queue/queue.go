@@ -20,8 +20,10 @@ type queue struct {
 	rewound   rewound
 	order     Order // of the last op
 	keys      keyIndex
-	copies    uint64 // see Status.Copies
-	copiedAt  uint64
+	// hiddenKeys means that some op has had Rules.HiddenKeys.
+	hiddenKeys bool
+	copies     uint64 // see Status.Copies
+	copiedAt   uint64
 }
 
 // response holds the results of the last op of a node.

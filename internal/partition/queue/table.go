@@ -68,7 +68,7 @@ func (t *Table) Needs(op *Op, log *Log) bool {
 		return false
 	}
 	return slices.ContainsFunc(op.Steps, func(s Step) bool { return s.Action != Take || q.available(op) > 0 }) ||
-		q.epoch != 0 && q.takesScan(op, log) || q.epoch != 0 && q.order != op.Rules.Order ||
+		q.epoch != 0 && q.takesScan(op, log) || q.epoch != 0 && (q.order != op.Rules.Order || op.Rules.HiddenKeys && !q.hiddenKeys) ||
 		q.wakeIn(t.clocks.after(op.Time), op.Time, &op.Rules) == 0
 }
 

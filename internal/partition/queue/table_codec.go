@@ -6,6 +6,9 @@ import (
 	"galgo/internal/message/codec"
 )
 
+// withHiddenKeys is a flag on the order of a queue, from feature level 7 on.
+const withHiddenKeys = 4
+
 // Append encodes the table, or nothing if it has no queue. DecodeTable has the layout.
 func (t *Table) Append(b []byte) []byte {
 	if len(t.queues) == 0 {
@@ -30,7 +33,7 @@ func (t *Table) Append(b []byte) []byte {
 	}
 	if slices.ContainsFunc(t.queues, (*queue).needsLevel6) {
 		for _, q := range t.queues {
-			b = q.sets[Waiting].append(appendNumbers(b, uint64(q.order), q.copies, q.lastCopy()))
+			b = q.sets[Waiting].append(appendNumbers(b, uint64(q.order)|bit(q.hiddenKeys)*withHiddenKeys, q.copies, q.lastCopy()))
 		}
 	}
 	return b
@@ -50,7 +53,7 @@ func (t *Table) packedSize() (size int) {
 }
 
 func (q *queue) needsLevel6() bool {
-	return q.order != Unordered || q.copies > 0 || q.sets[Waiting].runs > 0
+	return q.order != Unordered || q.hiddenKeys || q.copies > 0 || q.sets[Waiting].runs > 0
 }
 
 // DecodeTable decodes and validates the queues of a partition that ends at an offset. All fields are varints.
@@ -64,7 +67,7 @@ func (q *queue) needsLevel6() bool {
 //	  for each state but Waiting, its runs: count, and each packed, ascending
 //	  the sets of runs that stay pinned after seeks: count, and each likewise
 //	  responses: count, and for each, ascending: node, process, number, and its results: count, and for each runs, epoch, count, next
-//	unless all are 0, for each queue: order, copies, time of the last one, and the Waiting runs
+//	unless all are 0, for each queue: order plus 4 for hidden keys, copies, time of the last one, and the Waiting runs
 func DecodeTable(b []byte, end uint64) (t Table, _ error) {
 	if len(b) == 0 {
 		return t, nil
@@ -82,7 +85,8 @@ func DecodeTable(b []byte, end uint64) (t Table, _ error) {
 	hasTail := d.Left() > 0
 	for _, q := range t.queues {
 		if hasTail {
-			q.order, q.copies, q.copiedAt = Order(d.number()), d.number(), d.number()
+			order := d.number()
+			q.order, q.hiddenKeys, q.copies, q.copiedAt = Order(order&^withHiddenKeys), order&withHiddenKeys != 0, d.number(), d.number()
 			d.FailIf("order", q.order >= orders)
 			d.runSet(&q.sets[Waiting], Waiting)
 			q.pack()

@@ -14,11 +14,13 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/config"
 	"galgo/internal/message/batch"
 	"galgo/internal/message/record"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/kafka/kafkatest"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // sdkID is an id that neither galgo nor a Kafka client has made.
@@ -120,6 +122,45 @@ func TestNoJobOvertakesABacklogWithHiddenKeys(t *testing.T) {
 		})
 		k.ok(k.setHash(galgo.KeyHashKafka))
 		k.is(k.sendKeys(galgo.KeyHashKafka), "0")
+	}
+}
+
+func TestNoJobOvertakesHiddenKeysFromBeforeTheUpgrade(t *testing.T) {
+	t.Parallel()
+	for _, hash := range []string{"iggy", "kafka"} { // The upgrade notes hidden keys in the first, and the next send in the other.
+		t.Run(hash, func(t *testing.T) {
+			t.Parallel()
+			disk, running := memdisk.New(memdisk.Options{}), []client.Delivery(nil)
+			receive := func(k keyedTopic, most int) []client.Delivery {
+				got, err := k.queue().Receive(k.t.Context(), client.ReceiveOptions{Max: most, Lease: time.Hour})
+				k.ok(err)
+				return got
+			}
+			send := func(k keyedTopic, value string) {
+				k.ok(k.sdk("t").send(0, galgo.Message{ID: sdkID, Timestamp: 1, Payload: []byte(value)}))
+			}
+			t.Run("before", func(t *testing.T) {
+				k := keyedAt(t, withTopic(kafkatest.StartOn(t, disk, func(c *config.Config) { c.Cluster.LevelMax = int(schema.Level6) }), keyedPartitions))
+				parsed, _ := galgo.ParseKeyHash(hash)
+				k.ok(k.setHash(parsed))
+				send(k.ordered(), "old")
+				k.until("the old job runs", func() bool { running = receive(k, 1); return len(running) == 1 })
+			})
+			t.Run("upgraded", func(t *testing.T) {
+				k := keyedAt(t, kafkatest.StartOn(t, disk))
+				k.Do("POST /v1/cluster/upgrade", "").Want(http.StatusNoContent)
+				send(k, "new")
+				k.ok(k.sdk("t").send(1, galgo.Message{ID: sdkID, Timestamp: 1, Payload: []byte("elsewhere")}))
+				var got []client.Delivery
+				k.until("the job of the other partition runs", func() bool { got = append(got, receive(k, 9)...); return len(got) > 0 })
+				got = append(got, receive(k, 9)...)
+				if len(got) != 1 || got[0].Partition != 1 {
+					t.Fatalf("%d jobs run beside the old one, the first in partition %d", len(got), got[0].Partition)
+				}
+				k.ok(k.queue().Acknowledge(t.Context(), client.AckAll(running, client.AckAccept)))
+				k.finish(1)
+			})
+		})
 	}
 }
 
