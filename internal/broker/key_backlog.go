@@ -9,6 +9,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/broker/audit"
+	"galgo/internal/broker/authn"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
@@ -25,37 +26,87 @@ type KeyFit struct {
 	hashes schema.KeyHashes
 }
 
-// CheckNewQueue returns a *galgo.Error if a user may not create an ordered queue, or that would begin with jobs whose keys agree
-// with no one hash. All other errors are left to CreateQueue, so a user without the permission learns nothing about keys.
-func (c *Conn) CheckNewQueue(ctx context.Context, who schema.Actor, t *metadata.Topic, d queues.Definition) (none KeyFit, _ error) {
-	if d.Patch.Ordered == nil || !*d.Patch.Ordered {
-		return none, nil
+// orderedQueueTries allows for other changes of the topic, as when several workers create their queue at once.
+const orderedQueueTries = 3
+
+// CreateOrderedQueue is CreateQueue, but refuses a user who may not restrict the topic, and a queue that would begin with jobs whose
+// keys agree with no one hash.
+func (c *Conn) CreateOrderedQueue(ctx context.Context, who *authn.Identity, t *metadata.Topic, d queues.Definition) (*queues.Queue, error) {
+	for try := 1; ; try++ {
+		err := c.tryOrderedQueue(ctx, who, t, d)
+		if try == orderedQueueTries || err != metadata.ErrBacklogOutdated && err != error(errNoFence) {
+			return c.createdQueue(ctx, who, t, d.Name, err)
+		}
 	}
+}
+
+func (c *Conn) tryOrderedQueue(ctx context.Context, who *authn.Identity, t *metadata.Topic, d queues.Definition) (err error) {
 	if !c.Refresh(ctx) {
-		return none, ErrorOf(galgo.CodeTransientNotAccepted)
+		return ErrorOf(galgo.CodeTransientNotAccepted)
 	}
 	view, change := c.View(), queues.Change{Action: queues.Create, Stream: t.Stream, Topic: t.ID, TopicCreatedAt: t.CreatedAt, Definition: d}
-	if view.CheckQueueChange(who, &change) != nil {
-		return none, nil
-	}
+	fences := &keyFences{ctx: ctx, conn: c, session: &Session{Actor: who.Actor}}
+	defer fences.lift()
+	backlog := new(queues.Backlog) // It fits no topic.
 	e, _ := entryOf(view, t.Stream, t.ID)
-	if !view.Allows(who, metadata.RuleConfigureTopic, t.Stream, t.ID) {
+	switch {
+	case view.CheckQueueChange(who.Actor, &change) != nil: // alterQueue reports it, so a user without the permission learns nothing about keys.
+	case !view.Allows(who.Actor, metadata.RuleConfigureTopic, t.Stream, t.ID):
 		action, about := audit.DescribeQueueChange(view, change)
-		c.Audit(who, action, galgo.CodeUnauthorized, about...)
-		return none, galgo.Errorf(galgo.CodeUnauthorized, "an ordered queue of topic %q restricts its producers and its partitions, so it needs the role admin on the topic, or manage_topic", e.FullName())
+		c.Audit(who.Actor, action, galgo.CodeUnauthorized, about...)
+		return galgo.Errorf(galgo.CodeUnauthorized, "an ordered queue of topic %q restricts its producers and its partitions, so it needs the role admin on the topic, or manage_topic", e.FullName())
+	case e.Topic.Options.KeyMoves().Step != schema.NotMoving:
+		c.awaitKeyMove(ctx, e.Topic)
+		return metadata.ErrBacklogOutdated
+	default:
+		backlog, err = c.checkBacklog(fences, e, &d)
 	}
-	if d.Start.Latest || !hasHashedKeys(e.Topic) {
-		return none, nil
-	}
-	backlog, err := c.backlogSince(ctx, view, e.Topic, d.Start.Time)
 	if err != nil {
-		return none, err
+		return err
 	}
-	fit, job, err := c.searchBacklog(ctx, who, e.Topic, backlog)
+	if view.Level().Has(schema.SettledKeys) {
+		change.Backlog = backlog
+	}
+	return alterQueue(ctx, c, who, t, change)
+}
+
+// checkBacklog reads the messages that a new ordered queue takes on. A topic that checks no keys yet is closed for the last of them.
+func (c *Conn) checkBacklog(f *keyFences, e Entry, d *queues.Definition) (*queues.Backlog, error) {
+	backlog, err := c.readBacklog(f.ctx, f.session.Actor, e, d)
+	view := c.View()
+	if err != nil || !view.Level().Has(schema.SettledKeys) || !view.QueueNeedsFence(e.Topic) {
+		return backlog, err
+	}
+	if !f.passBarriers(e.Topic) { // The producers of the other partitions would be held for nothing.
+		return nil, galgo.Errorf(galgo.CodeTransientNotAccepted, "the ordered queue %q is not created, because a partition of topic %q is unavailable; try again, and see galgo cluster status", d.Name, e.FullName())
+	}
+	e.Topic, err = f.close(e.Topic)
+	if err != nil {
+		return nil, err
+	}
+	return c.readBacklog(f.ctx, f.session.Actor, e, d)
+}
+
+// readBacklog goes on where the last call for the topic has stopped.
+func (c *Conn) readBacklog(ctx context.Context, who schema.Actor, e Entry, d *queues.Definition) (*queues.Backlog, error) {
+	view, t, since := c.View(), e.Topic, d.Start.Time
+	found := &queues.Backlog{Partitions: t.Partitions, Fences: t.Options.KeyMoves().Fences, Hashes: schema.AllKeyHashes}
+	if !hasHashedKeys(t) || d.Start.Latest && t.Options.KeyMoves().Step != schema.MoveFenced {
+		return found, nil
+	}
+	if d.Start.Latest { // The queue begins at the time of its op, and the clock of a partition may be ahead of that.
+		since = view.Timestamp()
+	}
+	jobs, err := c.backlogSince(ctx, view, t, since)
+	if err != nil {
+		return nil, err
+	}
+	fit, job, err := c.searchBacklog(ctx, who, t, jobs)
 	if job == nil {
-		return fit, err
+		found.Hashes = fit.hashes
+		return found, err
 	}
-	return none, galgo.Errorf(galgo.CodeInvalidOffset, "the ordered queue %q is not created, because %v, so jobs would run out of order; "+
+	return nil, galgo.Errorf(galgo.CodeInvalidOffset, "the ordered queue %q is not created, because %v, so jobs would run out of order; "+
 		"run the older jobs with a queue that is not ordered, and begin this one with --from at a time after %s. "+
 		"Only if a partitioner of your own has placed all keys, run galgo topic update %s --key-hash custom", d.Name, job, job.safeAfter(), e.FullName())
 }
@@ -94,7 +145,7 @@ func (c *Conn) CheckReplay(ctx context.Context, who schema.Actor, q *queues.Queu
 		"seek to a time after %s, or run the older jobs with a queue that is not ordered", q.Name, job, job.safeAfter())
 }
 
-// SettleBacklog makes later sends agree with the backlog that an ordered queue has taken on. The first of them would settle the hash
+// SettleBacklog makes later sends agree with the backlog that a seek is about to take on. The first of them would settle the hash
 // by the newest keys alone.
 func (c *Conn) SettleBacklog(ctx context.Context, fit KeyFit) error {
 	t := fit.topic
@@ -105,6 +156,14 @@ func (c *Conn) SettleBacklog(ctx context.Context, fit KeyFit) error {
 	if !c.proposeSettlement(ctx, k) {
 		return galgo.Errorf(galgo.CodeTransientNotCommitted, "the hash of an ordered queue's keys could not be recorded, because this node reaches no majority; see galgo cluster status")
 	}
+	now, exists := c.present(t)
+	if !exists {
+		return ErrorOf(galgo.CodeTopicIDNotFound)
+	}
+	settled, _ := now.Options.SettledHashes()
+	if now.Partitions != t.Partitions || settled&^fit.hashes != 0 {
+		return galgo.Errorf(galgo.CodeTransientNotAccepted, "the ordered queue has not moved, because its topic has got another hash or other partitions while the keys of its jobs were checked; try again")
+	}
 	return nil
 }
 
@@ -113,9 +172,13 @@ type strayJob struct {
 	partition uint32
 	offset    uint64
 	hidden    bool
+	copied    bool // see fetch.IsStrayCopy
 }
 
 func (j *strayJob) String() string {
+	if j.copied {
+		return fmt.Sprintf("message %d:%d is a dead letter whose key one of Iggy's SDKs may have hashed for another number of partitions, and not sent", j.partition, j.offset)
+	}
 	if j.hidden {
 		return fmt.Sprintf("message %d:%d may be from one of Iggy's SDKs, which hash a key their own way and do not send it, while the topic's other keys have another hash", j.partition, j.offset)
 	}
@@ -124,7 +187,7 @@ func (j *strayJob) String() string {
 
 // safeAfter names the time after which a backlog has no such job.
 func (j *strayJob) safeAfter() string {
-	if j.hidden {
+	if j.hidden || j.copied {
 		return "the last such message without a key"
 	}
 	return "the partitions or the producers' hash have changed"
@@ -175,7 +238,7 @@ func (c *Conn) searchUnder(ctx context.Context, who schema.Actor, t *metadata.To
 		})
 		switch {
 		case keys.Misplaced:
-			return backlogKeys{misplaced: &strayJob{partition: jobs.Partition.ID, offset: keys.Offset}}, nil
+			return backlogKeys{misplaced: &strayJob{partition: jobs.Partition.ID, offset: keys.Offset, copied: keys.StrayCopy}}, nil
 		case code != galgo.CodeOK:
 			return all, galgo.Errorf(code, "the keys of an ordered queue's jobs are checked first, and that has reached offset %d of partition %d; try again, and it goes on from there",
 				keys.Offset, jobs.Partition.ID)

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// holdTime lets the batches arrive that nodes had passed on before they held the topic. A later one is refused.
+	// holdTime lets the batches arrive that nodes had passed on before they held the topic. For a later one, see partition.SendRequest.Placement.
 	holdTime = 100 * time.Millisecond
 	// fenceTimeMax is how long a batch waits before it lifts the fence, whose node may have failed. The change is then refused.
 	fenceTimeMax = 5 * time.Second
@@ -30,24 +30,39 @@ func (f *keyFences) query() *Query { return f.conn.QueryNode(f.ctx, f.session) }
 
 var errNoFence = galgo.Errorf(galgo.CodeTransientNotAccepted, "the topic of an ordered queue could not be closed for the change, because it is being changed or a partition is unavailable; try again")
 
-// fence closes a topic for jobs, and then repeats CheckKeyMove.
-func (f *keyFences) fence(after metadata.KeyPlacement) error {
-	t, ok := f.conn.stepKeyMove(f.ctx, after.Topic, schema.MoveHolding)
+// close returns a topic once all jobs that it has admitted are stored, and it admits no more.
+func (f *keyFences) close(t *metadata.Topic) (*metadata.Topic, error) {
+	t, ok := f.conn.stepKeyMove(f.ctx, t, schema.MoveHolding)
 	if !ok {
-		return errNoFence
+		return nil, errNoFence
 	}
 	f.topics = append(f.topics, t)
 	clock.Sleep(f.ctx, f.conn.broker.clock, holdTime)
+	if !f.passBarriers(t) { // The batches that wait in a busy shard go first.
+		return nil, errNoFence
+	}
 	t, ok = f.conn.stepKeyMove(f.ctx, t, schema.MoveFenced)
 	if !ok {
-		return errNoFence
+		return nil, errNoFence
 	}
 	f.topics[len(f.topics)-1] = t
-	q := f.query()
-	if len(q.retryBarriers(t, nil)) > 0 { // Behind them each primary knows of the fence, and has stored what it had admitted.
-		return errNoFence
+	if !f.passBarriers(t) { // Behind them each primary knows of the fence, and has stored what it had admitted.
+		return nil, errNoFence
 	}
-	err := CheckKeyMove(q, t, after.Partitions, after.Hash)
+	return t, nil
+}
+
+func (f *keyFences) passBarriers(t *metadata.Topic) bool {
+	return len(f.query().retryBarriers(t, nil)) == 0
+}
+
+// fence closes a topic for jobs, and then repeats CheckKeyMove.
+func (f *keyFences) fence(after metadata.KeyPlacement) error {
+	t, err := f.close(after.Topic)
+	if err != nil {
+		return err
+	}
+	err = CheckKeyMove(f.query(), t, after.Partitions, after.Hash)
 	if err != nil { // The other parts of a bundle go on.
 		f.conn.stepKeyMove(f.ctx, t, schema.NotMoving)
 	}

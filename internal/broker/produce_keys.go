@@ -78,11 +78,11 @@ type keyRule struct {
 }
 
 func keyRuleOf(view *metadata.View, to PartitionRef) (rule keyRule) {
-	if !view.Queues().HasOrdered(to.Stream, to.Topic) {
+	if !view.GuardsAnyKeys() {
 		return rule
 	}
 	t, err := view.Topic(galgo.NumericID(to.Stream), galgo.NumericID(to.Topic))
-	if err == nil && view.ChecksKeys(t) && to.Partition < t.Partitions {
+	if err == nil && view.GuardsKeys(t) && to.Partition < t.Partitions {
 		rule.topic, rule.partition = t, to.Partition
 		rule.hashes, rule.settled = t.Options.SettledHashes()
 		moves := t.Options.KeyMoves()
@@ -108,12 +108,12 @@ type keyFit struct {
 func (r *keyRule) fit(b *Batch) (keyFit, error) {
 	f := keyFit{hashes: r.hashes}
 	anyTombstones := b.Keys == KeysOfGalgo && r.topic.Options.Configs.Compacted()
-	err := validation.EachKey(b.Records, func(index int, key []byte, isTombstone bool) bool {
-		f.hidden = f.hidden || key == nil && b.Keys == KeysMayBeHidden
-		if isTombstone && anyTombstones {
+	err := validation.EachKey(b.Records, func(index int, k validation.Keyed) bool {
+		f.hidden = f.hidden || k.Key == nil && b.Keys == KeysMayBeHidden
+		if k.IsTombstone && anyTombstones {
 			return true
 		}
-		if f.hashes = r.fitting(f.hashes, key); f.hashes.IsEmpty() {
+		if f.hashes = r.fitting(f.hashes, k.Key); f.hashes.IsEmpty() {
 			f.last = index
 		}
 		return !f.hashes.IsEmpty()
@@ -209,8 +209,8 @@ func (c *Conn) noteHiddenKeys(ctx context.Context, view *metadata.View, b *Batch
 		return galgo.CodeOK
 	}
 	hidden := false
-	err = validation.EachKey(b.Records, func(_ int, key []byte, _ bool) bool {
-		hidden = key == nil
+	err = validation.EachKey(b.Records, func(_ int, k validation.Keyed) bool {
+		hidden = k.Key == nil
 		return !hidden
 	})
 	switch {
@@ -267,7 +267,7 @@ func (r *keyRule) explain(topic string, fit *keyFit, origin KeyOrigin) string {
 		"has not noticed new partitions. Declare a partitioner of your own with galgo topic update %[1]s --key-hash custom", topic, hash, r.partition, count, remedy)
 }
 
-var overtakenByMove = &validation.Mismatch{Reason: "the topic has an ordered queue, and its partitions or its hash were being changed while the batch was on its way; send it again"}
+var overtakenByMove = &validation.Mismatch{Reason: "the topic has an ordered queue, and that was being created, or the partitions or the hash were being changed, while the batch was on its way; send it again"}
 
 // MismatchOf returns what explains the reply to a batch, if anything does.
 func (v *Verdict) MismatchOf(reply galgo.Code) *validation.Mismatch {

@@ -84,7 +84,7 @@ func (s *Screen) Passed() Verdict {
 
 // CheckSchemas is Conn.CheckSchemas, without its lookup for a topic that demands nothing.
 func (d *Destination) CheckSchemas(c *Conn, s *Session, b *Batch) {
-	if !d.topic.Options.Configs.MayValidate() && !d.view.ChecksKeys(d.topic) && !lacksHiddenNote(d.view, d.topic, b) {
+	if !d.topic.Options.Configs.MayValidate() && !d.view.GuardsKeys(d.topic) && !lacksHiddenNote(d.view, d.topic, b) {
 		b.Verdict = Verdict{decided: true}
 	}
 	c.CheckSchemas(context.Background(), s, b)

@@ -19,13 +19,18 @@ import (
 
 // The methods here check permissions and write audit records. Their errors are a *galgo.Error with a text for the client.
 
-// CreateQueue creates a queue. If the topic has one of that name, the code is CodeConsumerGroupNameAlreadyExists.
+// CreateQueue creates a queue, whatever keys its backlog has; see CreateOrderedQueue. If the topic has one of that name,
+// the code is CodeConsumerGroupNameAlreadyExists.
 func (c *Conn) CreateQueue(ctx context.Context, who *authn.Identity, t *metadata.Topic, d queues.Definition) (*queues.Queue, error) {
-	refusal := alterQueue(ctx, c, who, t, queues.Change{Action: queues.Create, Definition: d})
+	return c.createdQueue(ctx, who, t, d.Name, alterQueue(ctx, c, who, t, queues.Change{Action: queues.Create, Definition: d}))
+}
+
+// createdQueue follows the creation of a queue, or its refusal.
+func (c *Conn) createdQueue(ctx context.Context, who *authn.Identity, t *metadata.Topic, name string, refusal error) (*queues.Queue, error) {
 	if refusal != nil && !isNameTaken(refusal) {
 		return nil, refusal
 	}
-	q, err := startedQueue(ctx, c, who.Actor, t, d.Name, refusal == nil) // A client that retries takes that refusal for success.
+	q, err := startedQueue(ctx, c, who.Actor, t, name, refusal == nil) // A client that retries takes that refusal for success.
 	if err = cmp.Or(err, refusal); err != nil {
 		return nil, err
 	}

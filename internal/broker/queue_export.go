@@ -66,6 +66,9 @@ func (c *Conn) sendCopy(ctx context.Context, who schema.Actor, t *metadata.Topic
 		b.Keys = KeysMayBeHidden
 	}
 	err := checkCopy(ctx, c, s, &b)
+	if err == nil && copied.Hidden { // The check of the batch may have waited for a new ordered queue.
+		err = c.broker.backend.View().CheckHiddenCopies(copied.HashedFor, t)
+	}
 	if err != nil {
 		return func() error { return err }
 	}

@@ -82,6 +82,8 @@ type Engine struct {
 	published   func()       // see Options
 	revoking    func()       // see Options
 
+	checkLateBatch BatchCheck // see Options
+
 	node           membership.NodeID
 	durable        bool          // partition.durability, for topics that do not set their own
 	leader         atomic.Int32  // The metadata primary, or -1 while it is unknown.

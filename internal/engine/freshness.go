@@ -4,6 +4,8 @@ import (
 	"sync/atomic"
 
 	"galgo"
+	"galgo/internal/message/batch"
+	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
@@ -35,15 +37,24 @@ func (e *Engine) Current() bool {
 	return !e.meta.Revalidating() && e.current.Load() && e.commit.Load() >= e.acknowledgedOp.Load()
 }
 
+// BatchCheck returns the code for a batch of a partition. It runs on the loop of a shard.
+type BatchCheck func(view *metadata.View, group uint64, b batch.Batch) galgo.Code
+
 // checkPlacement is data.Config.CheckPlacement.
-func (e *Engine) checkPlacement(id vsr.GroupID, placement uint32) galgo.Code {
+func (e *Engine) checkPlacement(id vsr.GroupID, req *partition.SendRequest) galgo.Code {
 	view := e.View()
+	if req.Placement == 0 {
+		if e.checkLateBatch == nil || !view.GuardsAnyKeys() {
+			return galgo.CodeOK
+		}
+		return e.checkLateBatch(view, uint64(id), req.Batch)
+	}
 	p, exists := view.PartitionOf(uint64(id))
 	if !exists || !e.Current() {
 		return galgo.CodeTransientNotAccepted
 	}
 	t, exists := view.TopicOf(p)
-	if exists && t.Options.KeyMoves().Fences >= placement {
+	if exists && t.Options.KeyMoves().Fences >= req.Placement {
 		return partition.CodeKeysMoved
 	}
 	return galgo.CodeOK

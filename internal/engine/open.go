@@ -118,6 +118,8 @@ type Options struct {
 	// SegmentFiles is how many idle segment files stay open. UnsyncedSegments is how many segments
 	// may keep unsynced files open until a checkpoint.
 	SegmentFiles, UnsyncedSegments int
+	// CheckLateBatch judges a batch that has no partition.SendRequest.Placement, just before it is stored. Nil admits all.
+	CheckLateBatch BatchCheck
 	// ResumedMax: see data.Config.
 	ResumedMax int
 	// OversizeAbove, unless 0, overrides that of replica.Replication, so that a simulation loads ops. For the others, see there.
@@ -201,7 +203,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 func openShards(d disk.Disk, o Options) (*Engine, error) {
 	c := o.Config
 	cluster := ClusterID(c.Cluster.IDName())
-	e := &Engine{node: o.Node, levelServed: cmp.Or(o.LevelServed, schema.LevelServed), revoking: o.Revoking, published: o.Published, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: segment.NewFileCache(d, o.SegmentFiles),
+	e := &Engine{node: o.Node, levelServed: cmp.Or(o.LevelServed, schema.LevelServed), revoking: o.Revoking, checkLateBatch: o.CheckLateBatch, published: o.Published, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: segment.NewFileCache(d, o.SegmentFiles),
 		members: o.Members, retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold, configs: o.CompactionConfigs}}
 	e.transfers = shard.NewTransferMeter(o.Clock, uint64(c.Cluster.TransferRate))
 	e.replicas.engine, e.imports.engine = e, e

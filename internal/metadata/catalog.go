@@ -21,6 +21,7 @@ type catalog struct {
 	streamNames cow.Map[string, uint32]
 	topicNames  cow.Map[string, uint32]       // by topicName
 	byGroup     cow.Map[uint64, partitionKey] // by the id of the consensus group
+	closed      int                           // topics for which isClosed holds
 }
 
 func newCatalog() catalog {
@@ -38,7 +39,7 @@ func newCatalog() catalog {
 func (c *catalog) copied() catalog {
 	return catalog{
 		cow.Clone(c.streams), cow.Clone(c.topics), cow.Clone(c.partitions), c.nextGroup,
-		cow.Clone(c.streamNames), cow.Clone(c.topicNames), cow.Clone(c.byGroup),
+		cow.Clone(c.streamNames), cow.Clone(c.topicNames), cow.Clone(c.byGroup), c.closed,
 	}
 }
 
@@ -71,9 +72,11 @@ func (c *catalog) removeStream(s *Stream) {
 
 // putTopic stores a new or changed topic, which may have been renamed.
 func (c *catalog) putTopic(t *Topic) {
-	if old, ok := cow.Get(c.topics, t.key()); ok && old.Name != t.Name {
+	old, ok := cow.Get(c.topics, t.key())
+	if ok && old.Name != t.Name {
 		cow.Delete(&c.topicNames, topicName(old.Stream, old.Name))
 	}
+	c.countClosed(old, t)
 	cow.Set(&c.topics, t.key(), t)
 	cow.Set(&c.topicNames, topicName(t.Stream, t.Name), t.ID)
 }
@@ -85,6 +88,8 @@ func (c *catalog) removeTopic(t *Topic, changes []Change) []Change {
 		c.removePartition(p)
 		changes = append(changes, p.change(GroupRemoved))
 	}
+	old, _ := cow.Get(c.topics, t.key())
+	c.countClosed(old, nil)
 	cow.Delete(&c.topics, t.key())
 	cow.Delete(&c.topicNames, topicName(t.Stream, t.Name))
 	return changes

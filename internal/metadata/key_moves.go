@@ -29,6 +29,27 @@ func (s *state) endKeyMove(old, t *Topic) {
 	}
 }
 
+// isClosed reports whether nodes hold the batches of a topic back. t may be nil.
+func (t *Topic) isClosed() bool { return t != nil && t.Options.KeyMoves().Step != schema.NotMoving }
+
+// countClosed follows the replacement of a topic. Either may be nil.
+func (c *catalog) countClosed(old, t *Topic) {
+	if old.isClosed() {
+		c.closed--
+	}
+	if t.isClosed() {
+		c.closed++
+	}
+}
+
+// GuardsAnyKeys reports whether GuardsKeys may hold for some topic. Every send asks, so it looks nothing up.
+func (v *View) GuardsAnyKeys() bool { return v.s.catalog.closed > 0 || v.s.queues.AnyOrdered() }
+
+// GuardsKeys reports whether a topic checks keys, or is closed for the ordered queue with which it will.
+func (v *View) GuardsKeys(t *Topic) bool {
+	return v.s.checksKeys(t) || v.s.catalog.closed > 0 && t.isClosed()
+}
+
 // KeyMoveStep is the body of schema.OperationStepKeyMove. It has an effect only in a topic with the state From.
 //
 //	off  size  field

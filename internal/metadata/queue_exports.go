@@ -26,17 +26,18 @@ func (v *View) ExportsByKey(q *queues.Queue, target *Topic) bool {
 }
 
 // CheckHiddenCopies returns a *galgo.Error if an ordered queue of a dead-letter topic would lose the order of copies whose keys are
-// hidden. They keep their partition modulo the target's count, which is that of their keys only if it divides the source's.
-func (v *View) CheckHiddenCopies(source, target *Topic) error {
-	return v.s.checkHiddenCopies(source, target)
+// hidden. They keep their partition modulo the target's count, which is that of their keys only if it divides the count
+// for which the keys were hashed.
+func (v *View) CheckHiddenCopies(hashedFor uint32, target *Topic) error {
+	return v.s.checkHiddenCopies(hashedFor, target)
 }
 
-func (s *state) checkHiddenCopies(source, target *Topic) error {
-	if target == nil || target.Partitions == 0 || source.Partitions%target.Partitions == 0 || !s.checksKeys(target) {
+func (s *state) checkHiddenCopies(hashedFor uint32, target *Topic) error {
+	if target == nil || target.Partitions == 0 || hashedFor%target.Partitions == 0 || !s.checksKeys(target) {
 		return nil
 	}
 	return galgo.Errorf(galgo.CodeInvalidOptionValue, "Iggy's SDKs do not send the keys of their jobs, so the ordered queue of a dead-letter topic with %d partitions "+
-		"would get a key in two; set a dead-letter topic with %d partitions or one, or without an ordered queue", target.Partitions, source.Partitions)
+		"would get a key in two; set a dead-letter topic with %d partitions or one, or without an ordered queue", target.Partitions, hashedFor)
 }
 
 // TargetID returns the value of queues.Queue.Target for a topic, which may be nil.

@@ -76,9 +76,13 @@ func (s *state) queueAfter(who schema.Actor, c *queues.Change) (q queues.Queue, 
 		err = cmp.Or(err, s.routeFrom(target).checkSource(t, *c.DeadLetterTopic))
 		hashes, _ := t.Options.SettledHashes()
 		if err == nil && t.Options.Configs.MayHideKeys() && hashes.Has(galgo.KeyHashIggy) {
-			err = s.checkHiddenCopies(t, target)
+			err = s.checkHiddenCopies(t.Partitions, target)
 		}
 		q.Exporter, q.Target = who, TargetID(target)
+	}
+	if err == nil && c.Backlog != nil {
+		_, err = s.optionsForBacklog(t, c.Backlog)
+		err = cmp.Or(s.level.Require(schema.SettledKeys), err)
 	}
 	return q, err
 }
@@ -120,7 +124,7 @@ func (s *state) checkQueueName(t *Topic, d *queues.Definition) error {
 const CodeOtherKindOfGroup = galgo.CodeInvalidConsumerGroupName
 
 // alterQueue reports every refusal as outdated, as alterSubject does.
-func (s *state) alterQueue(c call, change queues.Change) result {
+func (s *state) alterQueue(c call, change queues.Change) (res result) {
 	q, err := s.queueAfter(s.users.actorOf(c.user), &change)
 	switch {
 	case err != nil:
@@ -140,9 +144,13 @@ func (s *state) alterQueue(c call, change queues.Change) result {
 		t := *s.catalog.TopicOfQueue(&q)
 		t.NextConsumerGroup++
 		s.catalog.putTopic(&t)
+		options, _ := s.optionsForBacklog(&t, change.Backlog) // queueAfter has seen the error.
+		if options != t.Options {
+			res.changes = s.replaceOptions(&t, options)
+		}
 	}
 	s.queues.Put(&q)
-	return result{}
+	return res
 }
 
 // fitsQueue reports whether a queue has a topic that has issued its id, and no consumer group has its id or name.

@@ -66,6 +66,9 @@ func (v *View) DependsOnOrigin() bool {
 // Op is the last op that the view includes, or 0 if no op was applied.
 func (v *View) Op() uint64 { return v.s.applied }
 
+// Timestamp returns the time of that op in µs. No later op has an earlier one.
+func (v *View) Timestamp() uint64 { return v.s.timestamp }
+
 // PermissionsOp is an op since which no permission on a topic has changed, nor any partition. It is at most Op.
 func (v *View) PermissionsOp() uint64 { return cmp.Or(v.permissionsOp, v.s.applied) }
 

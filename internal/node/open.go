@@ -59,7 +59,7 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	n.files = divideFiles(host.FilesAllowed(), n.cfg.Limits.Connections)
 	o := engine.Options{
 		Keys: keys, Config: n.cfg, Clock: wallClock{}, Clocks: newClocks(), Random: randomUint64, Tails: int64(n.cfg.TailsMemory()), TrustBodies: true, Fail: n.fail, Note: n.note,
-		SegmentFiles: n.files.segments, UnsyncedSegments: n.files.unsynced, Space: n.space, EraseAfter: eraseAfter,
+		SegmentFiles: n.files.segments, UnsyncedSegments: n.files.unsynced, Space: n.space, EraseAfter: eraseAfter, CheckLateBatch: broker.CheckLateBatch,
 		Loop: func() engine.Loop {
 			l := newLoop()
 			n.loops = append(n.loops, l)

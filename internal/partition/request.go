@@ -29,7 +29,7 @@ type SendRequest struct {
 	// has applied the purge, which would then delete a batch that was acknowledged for that incarnation.
 	Generation uint32
 	// Placement is 0, or 1 more than the fences that its topic had had when the keys of the batch were checked; see schema.KeyMoves.
-	// After another fence the batch is refused with CodeKeysMoved.
+	// After another fence the batch is refused with CodeKeysMoved. With 0, the primary checks the keys if the topic has begun to do so.
 	Placement uint32
 	// Transaction may be set on a sequenced batch.
 	Transaction TransactionProof

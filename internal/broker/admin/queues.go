@@ -94,14 +94,11 @@ func createQueue(c Caller, r adminapi.QueueCreation) (none adminapi.QueueInfo, _
 		return none, err
 	}
 	d := queues.Definition{Name: r.Name, Start: queues.Start{Latest: r.AtEnd, Time: r.AtTime}, Patch: patchOf(r.QueuePatch)}
-	fit, err := c.Conn().CheckNewQueue(c.Context(), who.Actor, e.Topic, d)
-	if err != nil {
-		return none, err
+	create := c.Conn().CreateQueue
+	if d.Ordered != nil && *d.Ordered {
+		create = c.Conn().CreateOrderedQueue
 	}
-	if _, err := c.Conn().CreateQueue(c.Context(), who, e.Topic, d); err != nil {
-		return none, err
-	}
-	err = c.Conn().SettleBacklog(c.Context(), fit)
+	_, err = create(c.Context(), who, e.Topic, d)
 	if err != nil {
 		return none, err
 	}

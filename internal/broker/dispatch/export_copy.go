@@ -10,6 +10,7 @@ import (
 
 	"galgo"
 	"galgo/internal/api/topicname"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/message/batch"
 	"galgo/internal/message/record"
 	"galgo/internal/metadata"
@@ -27,6 +28,8 @@ type Copy struct {
 	To       *metadata.Partition
 	// Hidden means that the original may have had a key which its producer has not sent.
 	Hidden bool
+	// HashedFor is the fetch.HeaderHashedFor of a Hidden copy.
+	HashedFor uint32
 	// Follows is the previous copy that may have the same key, if any. This one must not be stored while that is yet to be sent again.
 	Follows *Copy
 	// Err says why the copy is not stored. If it is set already, there is nothing to send.
@@ -44,7 +47,8 @@ type copier struct {
 	now         time.Time
 	headersOnly bool
 	mayHideKeys bool
-	lostSenders bool
+	hiding      fetch.KeyHiding
+	partitions  uint32
 
 	decoder record.Decoder
 	copies  []Copy
@@ -55,7 +59,7 @@ func newCopier(view *metadata.View, source Source, epoch uint64, now time.Time) 
 	stream, _ := view.Stream(galgo.NumericID(t.Stream))
 	return &copier{
 		source: source, topic: topicname.Of(stream.Name, t.Name, topicname.NewID(t.CreatedAt, t.Stream, t.ID)), epoch: epoch, now: now,
-		headersOnly: view.QueueSettings(source.Queue).DeadLetterHeadersOnly, mayHideKeys: t.Options.Configs.MayHideKeys(), lostSenders: t.Options.HasLostSenders(),
+		headersOnly: view.QueueSettings(source.Queue).DeadLetterHeadersOnly, mayHideKeys: t.Options.Configs.MayHideKeys(), hiding: fetch.KeyHidingOf(t), partitions: t.Partitions,
 	}
 }
 
@@ -67,7 +71,7 @@ func (c *copier) addMessage(m galgo.Message, dead *queue.Run) {
 			r.Headers[i].Name = "__dlq.errors.deliver.at"
 		}
 	}
-	c.add(&r, dead, c.mayHideKeys && r.Key == nil && (c.lostSenders || record.MayHideKey(m.ID)))
+	c.add(&r, dead, c.mayHideKeys && c.hiding.MayHide(r.Key, m.ID))
 }
 
 // add gives a record the headers of Kafka's dead letters.
@@ -92,6 +96,10 @@ func (c *copier) add(r *galgo.Record, dead *queue.Run, hidden bool) {
 	q := c.source.Queue
 	source := sha256.Sum256(fmt.Append(nil, q.Stream, q.Topic, q.ID, q.CreatedAt, c.source.Partition.ID))
 	copied := Copy{Producer: partition.NewProducer(partition.ExportProducer, source[:]).ID, Number: binary.LittleEndian.Uint64(death[:]), Hidden: hidden, key: string(r.Key), offset: r.Offset, diedAt: dead.Time}
+	if hidden {
+		copied.HashedFor = c.hashedFor(r)
+		r.Headers = append(r.Headers, galgo.RecordHeader{Name: fetch.HeaderHashedFor, Value: fmt.Append(nil, copied.HashedFor)})
+	}
 	if r.ID == (galgo.MessageID{}) && !hidden { // It was a Kafka record, and must not pass for a message that hides its key.
 		r.ID = record.OwnID(copied.Number, binary.LittleEndian.Uint64(death[8:]))
 	}
@@ -100,6 +108,20 @@ func (c *copier) add(r *galgo.Record, dead *queue.Run, hidden bool) {
 		copied.Records, copied.Err = batch.Append(nil, []galgo.Message{m})
 	}
 	c.copies = append(c.copies, copied)
+}
+
+// hashedFor returns the greatest number that divides the numbers of partitions of all topics through which a dead letter has come.
+func (c *copier) hashedFor(r *galgo.Record) uint32 {
+	count := c.partitions
+	for _, h := range r.Headers {
+		if h.Name != fetch.HeaderHashedFor {
+			continue
+		}
+		for other := fetch.HashedFor(h.Value); other > 0; {
+			count, other = other, count%other
+		}
+	}
+	return count
 }
 
 // place gives each copy its partition. A retry finds the same one, and so is recognised, unless the target has changed.
@@ -119,7 +141,7 @@ func (c *copier) place(by Caller, view *metadata.View, target *metadata.Topic) {
 			line = ""
 		}
 		if copied.Hidden {
-			copied.Err = cmp.Or(copied.Err, view.CheckHiddenCopies(source, target))
+			copied.Err = cmp.Or(copied.Err, view.CheckHiddenCopies(copied.HashedFor, target))
 		}
 		if byKey && copied.key != "" {
 			id = hash.Partition([]byte(copied.key), target.Partitions)

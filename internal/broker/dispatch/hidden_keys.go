@@ -10,8 +10,9 @@ import (
 	"galgo/internal/partition/queue"
 )
 
-// confirmHiddenKeys takes queue.AnyKey away from the messages of a scan, unless their topic may hide keys.
-func (r *runner) confirmHiddenKeys(found *scanner) {
+// confirmHiddenKeys takes queue.AnyKey away from the messages of a scan, unless their topic may hide keys. The rules of its op may
+// be older than that note.
+func (r *runner) confirmHiddenKeys(found *scanner, rules *queue.Rules) {
 	if !slices.ContainsFunc(found.Runs, func(run queue.Run) bool { return run.Key == queue.AnyKey }) {
 		return
 	}
@@ -24,6 +25,7 @@ func (r *runner) confirmHiddenKeys(found *scanner) {
 		noted, _ = r.mayHideKeys()
 	}
 	if noted {
+		rules.HiddenKeys = true
 		return
 	}
 	var runs []queue.Run

@@ -144,9 +144,9 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 		return
 	}
 	found := scanner{Scan: queue.Scan{From: r.status.Next, To: r.status.Next}, ordered: r.settings.Ordered, backlogMax: queue.End}
-	if found.ordered {
-		t, exists := r.fetcher.View().TopicOf(r.source.Partition)
-		found.lostSenders = exists && t.Options.HasLostSenders()
+	t, exists := r.fetcher.View().TopicOf(r.source.Partition)
+	if found.ordered && exists {
+		found.hiding = fetch.KeyHidingOf(t)
 	}
 	if r.isTight(stats) {
 		found.backlogMax = max(wanted, asked, lookaheadTight)
@@ -156,7 +156,7 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 	r.fetcher.LacksCold = false
 	code := r.readNew(&found, wanted, stats, ahead == 0 && r.status.Available == 0 && r.scanFailure == galgo.CodeOK)
 	if found.To > found.From {
-		r.confirmHiddenKeys(&found)
+		r.confirmHiddenKeys(&found, &op.Rules)
 		op.Scan = found.Scan
 	}
 	r.holdRuns(len(op.Scan.Runs))
@@ -261,7 +261,7 @@ type scanner struct {
 	runsMax    int
 	backlogMax uint64 // messages
 
-	lostSenders bool // see schema.TopicOptions.HasLostSenders
+	hiding fetch.KeyHiding
 
 	// Neighbours often have the same time of delivery.
 	lastHeader []byte
@@ -281,7 +281,7 @@ func (s *scanner) addMessages(m *fetch.Messages) {
 				s.parsed.Read(headers)
 			}
 			key := s.hashOf(s.parsed.Key)
-			if s.ordered && key == 0 && (s.lostSenders || record.MayHideKey(it.Frame().ID())) {
+			if s.ordered && s.hiding.MayHide(s.parsed.Key, it.Frame().ID()) {
 				key = queue.AnyKey
 			}
 			s.add(b.BaseOffset()+uint64(it.Frame().OffsetDelta()), 1, key, s.header.In(headers))

@@ -152,7 +152,7 @@ func (c *keyChecker) read(ctx context.Context, p *metadata.Partition, from, end 
 	visit := func(offset uint64, _ batch.Batch, m batch.Frame) {
 		r.Read(m.UserHeaders())
 		if c.jobs != nil {
-			c.jobs.note(offset, m.ID(), r.Key)
+			c.jobs.note(offset, m.ID(), &r, c.topic.Partitions)
 		}
 		if c.isMisplaced(&r, p.ID) {
 			misplaced(r.Key, !r.Null)

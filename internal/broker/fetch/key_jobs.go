@@ -29,7 +29,8 @@ type jobPlacement struct {
 type checkedRange struct {
 	from, below uint64
 	hidden      offsetRange // encloses the messages that may hide a key, if their topic does
-	lostSenders bool        // see schema.TopicOptions.HasLostSenders
+	strays      offsetRange // likewise, those of them for which IsStrayCopy holds
+	hiding      KeyHiding
 }
 
 type offsetRange struct{ from, below uint64 }
@@ -43,9 +44,13 @@ func (r *offsetRange) add(offset uint64) {
 
 func (r offsetRange) meets(from, below uint64) bool { return r.from < below && from < r.below }
 
-func (c *checkedRange) note(offset uint64, id galgo.MessageID, key []byte) {
-	if key == nil && (c.lostSenders || record.MayHideKey(id)) {
-		c.hidden.add(offset)
+func (c *checkedRange) note(offset uint64, id galgo.MessageID, r *record.Record, partitions uint32) {
+	if !c.hiding.MayHide(r.Key, id) {
+		return
+	}
+	c.hidden.add(offset)
+	if IsStrayCopy(r, partitions) {
+		c.strays.add(offset)
 	}
 }
 
@@ -54,6 +59,7 @@ type JobKeys struct {
 	// Offset is that of a Misplaced job, or else how far the search has come.
 	Offset           uint64
 	Misplaced, Ended bool
+	StrayCopy        bool // the Misplaced job is one; see IsStrayCopy
 	// Hidden means that a job has no key, and may be from one of Iggy's SDKs. HiddenAt is the last such job.
 	Hidden   bool
 	HiddenAt uint64
@@ -64,14 +70,17 @@ func (f *Fetcher) FindMisplaced(ctx context.Context, t *metadata.Topic, hash gal
 	p, end := jobs.Partition, cmp.Or(jobs.Below, noEnd)
 	at := jobPlacement{placement{p.Group, p.PurgeGeneration, t.Partitions, hash}, jobs.Epoch}
 	checked := f.service.jobKeys.Get(at)
-	lostSenders := t.Options.HasLostSenders()
-	if jobs.From < checked.from || jobs.From > checked.below || lostSenders != checked.lostSenders {
-		checked = checkedRange{from: jobs.From, below: jobs.From, lostSenders: lostSenders}
+	hiding := KeyHidingOf(t)
+	if jobs.From < checked.from || jobs.From > checked.below || hiding != checked.hiding {
+		checked = checkedRange{from: jobs.From, below: jobs.From, hiding: hiding}
 	}
 	c := keyChecker{KeyCheck: KeyCheck{Partitions: t.Partitions, KeyHash: hash}, fetcher: f, topic: t, left: keyCheckBytes, jobs: &checked}
 	checked.below, found.Ended = c.read(ctx, p, checked.below, end, func([]byte, bool) {})
 	f.service.jobKeys.Set(at, checked)
 	found.Offset, found.Misplaced = checked.below, c.Mixed && checked.below < end
 	found.Hidden, found.HiddenAt = t.Options.Configs.MayHideKeys() && checked.hidden.meets(jobs.From, end), checked.hidden.below-1
+	if found.Hidden && !found.Misplaced && checked.strays.meets(jobs.From, end) {
+		found.Offset, found.Misplaced, found.StrayCopy = checked.strays.below-1, true, true
+	}
 	return found
 }

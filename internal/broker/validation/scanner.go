@@ -3,6 +3,7 @@ package validation
 import (
 	"sync"
 
+	"galgo"
 	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
 	"galgo/internal/message/record"
@@ -42,8 +43,17 @@ func (s *scanner) open(b batch.Batch) (frames batch.FrameIterator, records []byt
 	return batch.FramesIn(body), nil, nil
 }
 
-// EachKey visits the key of each record of a valid batch, nil for none, until visit returns false.
-func EachKey(b batch.Batch, visit func(index int, key []byte, isTombstone bool) bool) error {
+// Keyed is what the place of a record depends on.
+type Keyed struct {
+	Key         []byte // nil for none
+	IsTombstone bool
+	// Message and ID are zero for a record of Kafka's.
+	Message *record.Record
+	ID      galgo.MessageID
+}
+
+// EachKey visits each record of a valid batch until visit returns false.
+func EachKey(b batch.Batch, visit func(index int, k Keyed) bool) error {
 	s := scanners.Get().(*scanner)
 	defer s.release(b)
 	frames, records, err := s.open(b)
@@ -54,10 +64,10 @@ func EachKey(b batch.Batch, visit func(index int, key []byte, isTombstone bool) 
 	for i, more := 0, true; more && i < int(b.MessageCount()); i++ {
 		if records != nil {
 			e := all.Next()
-			more = visit(i, e.Key, e.Value == nil)
+			more = visit(i, Keyed{Key: e.Key, IsTombstone: e.Value == nil})
 		} else if more = frames.Next(); more {
 			s.record.Read(frames.Frame().UserHeaders())
-			more = visit(i, s.record.Key, s.record.Null)
+			more = visit(i, Keyed{s.record.Key, s.record.Null, &s.record, frames.Frame().ID()})
 		}
 	}
 	return nil

@@ -2,6 +2,7 @@ package queues
 
 import (
 	"galgo"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/stored"
 )
 
@@ -51,6 +52,7 @@ func (a Action) String() string {
 //	   8  created at   of the topic
 //	   4  id           of the queue; ignored by a creation
 //	   n  definition   as in the snapshot, with only the settings that the client has given
+//	   9  backlog      partitions u32, fences u32, hashes u8; only in a creation that has one, from level 7
 type Change struct {
 	Action         Action
 	Stream, Topic  uint32
@@ -59,6 +61,15 @@ type Change struct {
 	Definition
 	// Remember keeps the name of a deleted queue; see Deleted.
 	Remember bool
+	// Backlog makes the creation of an ordered queue depend on a check of its keys.
+	Backlog *Backlog
+}
+
+// Backlog is what a node has found in the messages that an ordered queue will take on, and the state of their topic at that time.
+type Backlog struct {
+	Partitions uint32
+	Fences     uint32           // see schema.KeyMoves
+	Hashes     schema.KeyHashes // with which all keys agree
 }
 
 func (c Change) Append(b []byte) []byte {
@@ -66,14 +77,21 @@ func (c Change) Append(b []byte) []byte {
 		c.Action = storedRemembering
 	}
 	b = le.AppendUint32(le.AppendUint32(append(b, stored.BodyVersion, uint8(c.Action)), c.Stream), c.Topic)
-	return c.Definition.Append(le.AppendUint32(le.AppendUint64(b, c.TopicCreatedAt), c.ID))
+	b = c.Definition.Append(le.AppendUint32(le.AppendUint64(b, c.TopicCreatedAt), c.ID))
+	if c.Backlog == nil {
+		return b
+	}
+	return append(le.AppendUint32(le.AppendUint32(b, c.Backlog.Partitions), c.Backlog.Fences), uint8(c.Backlog.Hashes))
 }
 
 // DecodeChange reads what Change.Append has written.
 func DecodeChange(body []byte) (Change, error) {
 	r := stored.NewReader("alter queue body", body)
 	r.Version(stored.BodyVersion)
-	c := Change{Action(r.Uint8()), r.Uint32(), r.Uint32(), r.Uint64(), r.Uint32(), readDefinition(r), false}
+	c := Change{Action(r.Uint8()), r.Uint32(), r.Uint32(), r.Uint64(), r.Uint32(), readDefinition(r), false, nil}
+	if c.Action == Create && r.Err() == nil && r.Left() > 0 {
+		c.Backlog = &Backlog{r.Uint32(), r.Uint32(), schema.KeyHashes(r.Uint8())}
+	}
 	if c.Action == storedRemembering {
 		c.Action, c.Remember = Delete, true
 	}

@@ -106,8 +106,8 @@ func (o TopicOptions) CopyingHiddenKeys() TopicOptions {
 	return o
 }
 
-// HasLostSenders reports whether any message without a key may hide one, whatever its id says of its sender.
-func (o *TopicOptions) HasLostSenders() bool {
+// LacksOriginalIDs reports whether a mirror has replaced the ids of messages that may hide a key, so that no id rules that out.
+func (o *TopicOptions) LacksOriginalIDs() bool {
 	return o.KeyHash == galgo.KeyHashIggy && o.Configs.Get(noteHiddenKeys) == hiddenInCopy
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// MoveStep says how far a change is that will give keys other partitions. The numbers are stored.
+// MoveStep says how far a change is that will give keys other partitions, or the topic its first ordered queue. The numbers are stored.
 type MoveStep uint8
 
 const (
@@ -18,7 +18,7 @@ const (
 	MoveFenced
 )
 
-// KeyMoves is the state of such changes in a topic with an ordered queue.
+// KeyMoves is the state of such changes in a topic.
 type KeyMoves struct {
 	Fences uint32 // how often it has reached MoveFenced
 	Step   MoveStep

@@ -12,8 +12,8 @@ import (
 func TestBehindABarrierEachBatchFromBeforeAMoveIsVisibleOrRefused(t *testing.T) {
 	moves := uint32(0)
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
-		c.CheckPlacement = func(_ vsr.GroupID, placement uint32) galgo.Code {
-			if moves >= placement {
+		c.CheckPlacement = func(_ vsr.GroupID, req *partition.SendRequest) galgo.Code {
+			if req.Placement != 0 && moves >= req.Placement {
 				return partition.CodeKeysMoved
 			}
 			return galgo.CodeOK

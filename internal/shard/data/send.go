@@ -136,8 +136,8 @@ func (s *send) enqueue() {
 // false, it has replied. hasRoom is that of Config.
 func (s *send) admit(ts uint64, hasRoom bool) (awaitsOp bool) {
 	d, g, req, placed := s.d, s.g, &s.req, galgo.CodeOK
-	if req.Placement != 0 {
-		placed = d.cfg.CheckPlacement(g.spec.ID, req.Placement)
+	if d.cfg.CheckPlacement != nil && !req.IsProbe() {
+		placed = d.cfg.CheckPlacement(g.spec.ID, req)
 	}
 	switch {
 	case req.IsProbe():

@@ -136,6 +136,44 @@ func TestCopiesWithHiddenKeysAreRefusedWhereTheyWouldLoseTheirOrder(t *testing.T
 	}
 }
 
+func TestALaterQueueTakesOnHiddenCopiesOnlyInThePartitionsOfTheirKeys(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		route []uint32 // the partitions of the topics through which the jobs come
+		want  galgo.Code
+	}{
+		"a multiple":             {[]uint32{2 * keyedPartitions}, galgo.CodeOK},
+		"no multiple":            {[]uint32{2}, galgo.CodeInvalidOffset},
+		"no multiple on the way": {[]uint32{2, keyedPartitions}, galgo.CodeInvalidOffset},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			k, ctx := newKeyedTopic(t), t.Context()
+			var topics []string
+			for i, partitions := range c.route {
+				topics = append(topics, fmt.Sprint("orders-", i))
+				_, err := k.own.Admin().CreateTopic(ctx, client.TopicSpec{Name: topics[i], Partitions: partitions})
+				k.ok(err)
+			}
+			k.sdk(topics[0]).hideKeysIn(c.route[0])
+			for i, next := range append(topics[1:], "t") {
+				k.rejectAll(k.own.Queue(topics[i], "work"), keyedKeys, client.QueueOptions{DeadLetterTopic: &next})
+			}
+			k.awaitStored(keyedKeys)
+			_, err := k.queue().Create(ctx, client.Beginning(), client.QueueOptions{Ordered: new(true)})
+			if c.want == galgo.CodeOK {
+				k.ok(err)
+				return
+			}
+			k.refuses(err, c.want)
+			_, err = k.queue().Create(ctx, client.End(), client.QueueOptions{Ordered: new(true)})
+			k.ok(err)
+			_, err = k.queue().Seek(ctx, client.QueueSeek{To: client.Beginning()})
+			k.refuses(err, c.want)
+		})
+	}
+}
+
 func TestKafkasConfigKeepsKafkasPartitionForCopiesUnlessTheyNeedOrder(t *testing.T) {
 	t.Parallel()
 	k, ctx := newKeyedTopic(t), t.Context()

@@ -27,15 +27,11 @@ func movingKey() []byte {
 
 func TestNoJobIsLeftBehindWhenPartitionsAreAdded(t *testing.T) {
 	t.Parallel()
-	cluster, single := kafkatest.StartCluster(t), kafkatest.Start(t)
-	for name, at := range map[string][2]*kafkatest.Node{"one node": {single, single}, "three nodes": {cluster[0], cluster[1]}} {
-		t.Run(name, func(t *testing.T) {
-			changer, sender := crewAt(t, at[0]), crewAt(t, at[1])
-			for round := range 24 {
-				raceJobWithGrowth(changer, sender, round)
-			}
-		})
-	}
+	onOneAndThreeNodes(t, func(changer, sender *crew) {
+		for round := range 24 {
+			raceJobWithGrowth(changer, sender, round)
+		}
+	})
 }
 
 // raceJobWithGrowth fails if both succeed, because the job would be unfinished in a partition that its key has left.
