@@ -21,7 +21,7 @@ func wantGolden(f *testing.F, b []byte, golden string) {
 }
 
 func FuzzChange(f *testing.F) {
-	c := Change{Update, 1, 2, 3, 4, Definition{Name: "q", Start: Start{Time: 5}, Patch: Patch{Attempts: new(uint32(6)), Backoff: new([]time.Duration)}}, false}
+	c := Change{Update, 1, 2, 3, 4, Definition{Name: "q", Start: Start{Time: 5}, Patch: Patch{Attempts: new(uint32(6)), Backoff: new([]time.Duration)}}, false, nil}
 	wantGolden(f, c.Append(nil), "01 02 01000000 02000000 0300000000000000 04000000 0171 00 0500000000000000 00 00 0106000000 0100000000 00 00 00")
 	c.Definition = Definition{Name: "q", Patch: Patch{Controls: Controls{Ordered: new(true), Paused: new(false), DeadLetterAge: new(NoAge)}}}
 	wantGolden(f, c.Append(nil), "01 02 01000000 02000000 0300000000000000 04000000 0171 00 0000000000000000 02 00 00 00 00 00 00 0101 00 0100 01c0bdf0ffffffffff")
