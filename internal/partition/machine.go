@@ -260,12 +260,6 @@ func (m *Machine) Arrived() uint64 { return m.arrived }
 // Generation returns the generation of the last purge that was applied.
 func (m *Machine) Generation() uint64 { return m.log.store.Generation() }
 
-// StoredOffset returns the offset of a consumer or group; ok is false if none is
-// stored.
-func (m *Machine) StoredOffset(kind galgo.ConsumerKind, key uint32) (offset uint64, ok bool) {
-	return m.consumers.get(kind, key)
-}
-
 // CurrentOffset returns the offset of the last message that readers get. If there has been none since the
 // last purge, ok is false and offset is 0, which is the value that clients see.
 func (m *Machine) CurrentOffset() (offset uint64, ok bool) {

@@ -90,7 +90,7 @@ func TestStoredOffsets(t *testing.T) {
 	const c, g = galgo.ConsumerSingle, galgo.ConsumerGroup
 	check := func(name string, code, wantCode galgo.Code, want uint64) {
 		t.Helper()
-		got, ok := r.m.StoredOffset(c, 1)
+		got, ok := r.m.consumers.get(c, 1)
 		if !ok {
 			got = 99
 		}
@@ -129,7 +129,7 @@ func TestPurgeRestartsAtOffsetZero(t *testing.T) {
 	if f.Messages != 0 || f.SizeBytes != 0 || f.CurrentOffset != 0 || f.Obsolete == 0 {
 		t.Fatalf("figures after a purge: %+v", f)
 	}
-	if _, ok := r.m.StoredOffset(galgo.ConsumerSingle, 1); ok {
+	if _, ok := r.m.consumers.get(galgo.ConsumerSingle, 1); ok {
 		t.Fatal("a stored offset outlives a purge")
 	}
 	if v, _ := r.m.CheckIdempotent(a, 19); v != Fresh {

@@ -33,7 +33,7 @@ func TestFormerOwnersAreFenced(t *testing.T) {
 	r.send(10, 8)
 	want := func(what string, code, wanted galgo.Code, offset int) {
 		t.Helper()
-		stored, ok := r.m.StoredOffset(galgo.ConsumerGroup, 1)
+		stored, ok := r.m.consumers.get(galgo.ConsumerGroup, 1)
 		if !ok {
 			stored = ^uint64(0)
 		}

@@ -14,6 +14,9 @@ import (
 // PurgedLog is the generation and the end offset that a partition had when it was purged.
 type PurgedLog struct{ Generation, End uint64 }
 
+// CountFrom returns how many offsets from the given one on the purge has deleted.
+func (l *PurgedLog) CountFrom(offset uint64) uint64 { return l.End - min(l.End, offset) }
+
 // Missed is what purges have taken from a consumer that has no offset.
 type Missed struct {
 	Known bool   // the consumer had an offset before a purge, and has written none since

@@ -168,7 +168,7 @@ func TestExternalOffsetInAnEmptyPartition(t *testing.T) {
 	r.apply(Entry{Operation: OpStoreOffset, Client: NewSharedProducer(7).ID, Request: 1, Idempotent: true, Body: StoreOffset{Kind: galgo.ConsumerExternal, Offset: 99}.Append(nil)})
 	r.must(r.save())
 	r.must(r.reopen(cfg.Disk))
-	if offset, _ := r.m.StoredOffset(galgo.ConsumerExternal, 0); offset != 99 || (holds{r.m, &Retention{}}).from(byHeldLimit|byRequest) != math.MaxUint64 {
+	if offset, _ := r.m.consumers.get(galgo.ConsumerExternal, 0); offset != 99 || (holds{r.m, &Retention{}}).from(byHeldLimit|byRequest) != math.MaxUint64 {
 		t.Errorf("the offset is %d, or holds back retention", offset)
 	}
 }

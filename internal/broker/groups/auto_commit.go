@@ -70,7 +70,7 @@ func (a *autoCommit) revert(ctx context.Context, c *Consumer, stored []partition
 	for i, r := range replies {
 		a.partitions[i].reverted = r.Code == galgo.CodeOK // If the outcome is unknown, withholding the messages could skip them.
 		if a.partitions[i].reverted && a.partitions[i].poll.Kind == galgo.ConsumerGroup {
-			c.leavePurged(a.partitions[i].poll.Group, a.partitions[i].poll.Key)
+			c.advancePurgedStart(a.partitions[i].poll.Group, a.partitions[i].poll.Key)
 		}
 	}
 }

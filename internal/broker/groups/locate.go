@@ -130,7 +130,7 @@ func (c *Consumer) purgedFrom(p *metadata.Partition, incarnation, offset uint64)
 	}
 	then := metadata.Partition{Group: p.Group, PurgeGeneration: stats.Purged.Generation}
 	if then.Incarnation() == incarnation {
-		return stats.Purged.End - min(stats.Purged.End, offset)
+		return stats.Purged.CountFrom(offset)
 	}
 	return unknown
 }

@@ -45,7 +45,7 @@ func (c *Consumer) purgedSince(p *metadata.Partition, start metadata.Start) uint
 	case last.Generation > start.Generation() || start.Offset == metadata.UnknownStart:
 		return last.End
 	default:
-		return last.End - min(last.End, start.Offset)
+		return last.CountFrom(start.Offset)
 	}
 }
 
@@ -79,9 +79,9 @@ func (c *Consumer) restart(id uint64, group uint32, done func()) {
 	c.moveStart(g, p, first, done)
 }
 
-// leavePurged moves a start that is in a purged incarnation to the beginning of the present one. A group needs that when its first
+// advancePurgedStart moves a start that is in a purged incarnation to the beginning of the present one. A group needs that when its first
 // commit since the purge is reverted: the partition has forgotten by then how far it had read, and it would be told of all.
-func (c *Consumer) leavePurged(id uint64, group uint32) {
+func (c *Consumer) advancePurgedStart(id uint64, group uint32) {
 	view := c.cfg.Backend.View()
 	g, p := groupAt(view, id, group)
 	if g == nil {
