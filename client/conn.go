@@ -51,12 +51,17 @@ func (a *readProgress) since(then time.Time) bool {
 // progressConn records when bytes arrive.
 type progressConn struct {
 	net.Conn
-	note *readProgress
+	note      *readProgress
+	receiving *atomic.Int64 // see pendingCalls
 }
 
 func (r progressConn) Read(p []byte) (int, error) {
 	n, err := r.Conn.Read(p)
-	r.note.last.Store(time.Now().UnixNano())
+	now := time.Now().UnixNano()
+	before := r.note.last.Swap(now)
+	if n > 0 && r.note.inFrame.Load() {
+		r.receiving.Add(now - before)
+	}
 	return n, err
 }
 

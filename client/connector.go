@@ -322,7 +322,7 @@ func (c *connector) dial(ctx context.Context, addr string) (*serverConn, error) 
 		return nil, fmt.Errorf("%w: dial %s: %w", ErrDisconnected, addr, err)
 	}
 	l := &serverConn{conn: conn, addr: addr}
-	l.in = bufio.NewReaderSize(progressConn{conn, &l.readProgress}, readBufferSize)
+	l.in = bufio.NewReaderSize(progressConn{conn, &l.readProgress, &c.pending.receiving}, readBufferSize)
 	return l, nil
 }
 

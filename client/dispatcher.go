@@ -155,7 +155,7 @@ func (d *dispatcher) finish(ctx context.Context, k *call) (response, error) {
 	defer budget.Stop()
 	var backoff clock.Backoff
 	for {
-		a, err := d.await(ctx, k, budget.C)
+		a, err := d.await(ctx, k, budget)
 		if err != nil { // the call stays pending, and keeps its slot, until its response arrives
 			d.passTurn(k)
 			return response{}, err
@@ -194,15 +194,26 @@ func (d *dispatcher) finish(ctx context.Context, k *call) (response, error) {
 }
 
 // await waits for the result of one attempt. After an error the call is abandoned.
-func (d *dispatcher) await(ctx context.Context, k *call, budget <-chan time.Time) (response, error) {
+//
+// The budget stands still while a response arrives, which may be this one or one before it. Otherwise a large batch could never
+// be read on a slow network, because each attempt would be given up.
+func (d *dispatcher) await(ctx context.Context, k *call, budget *time.Timer) (response, error) {
 	var err error
-	select {
-	case a := <-k.done:
-		return a, nil
-	case <-ctx.Done():
-		err = context.Cause(ctx)
-	case <-budget:
-		err = ErrRetryBudget
+	receiving := &d.pendingOf(k).receiving
+	for credited := receiving.Load(); err == nil; {
+		select {
+		case a := <-k.done:
+			return a, nil
+		case <-ctx.Done():
+			err = context.Cause(ctx)
+		case <-budget.C:
+			more := receiving.Load() - credited
+			if more <= 0 {
+				err = ErrRetryBudget
+			}
+			credited += more
+			budget.Reset(time.Duration(more))
+		}
 	}
 	a, ended, outcome := d.pendingOf(k).abandon(k)
 	if ended {

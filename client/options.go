@@ -114,7 +114,7 @@ func WithConnectTimeout(d time.Duration) Option { return func(o *options) { o.co
 func WithAnswerTimeout(d time.Duration) Option { return func(o *options) { o.responseTimeout = d } }
 
 // WithRetryBudget sets how long after its start a call may still be retried; the default is 30 s.
-// The context of the call may end it sooner.
+// The time in which large responses arrive does not count. The context of the call may end it sooner.
 func WithRetryBudget(d time.Duration) Option { return func(o *options) { o.retryBudget = d } }
 
 // WithHeartbeat sets the idle time after which the client sends a ping. The default is 5 s, and 0

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"galgo/internal/protocol/iggy/wire"
@@ -41,6 +42,8 @@ type pendingCalls struct {
 	held        bool // No call is written, because the client is about to leave the server.
 
 	throttle throttle
+	// receiving is the time in ns that the bodies of all responses so far have taken to arrive.
+	receiving atomic.Int64
 
 	wake           chan struct{} // capacity 1: the queue is not empty
 	unknownSession chan uint64   // capacity 1: a session that the server reports as unknown

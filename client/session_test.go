@@ -319,7 +319,7 @@ func TestCloseDoesNotWaitForADeadServer(t *testing.T) {
 func TestLargeFramesOnASlowConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		theirs, ours := net.Pipe()
-		c, err := Dial(t.Context(), "pipe", WithHeartbeat(0), WithAnswerTimeout(4*time.Second),
+		c, err := Dial(t.Context(), "pipe", WithHeartbeat(0), WithAnswerTimeout(4*time.Second), WithRetryBudget(15*time.Second),
 			WithDialer(func(context.Context, string) (net.Conn, error) { return theirs, nil }))
 		if err != nil {
 			t.Fatal(err)

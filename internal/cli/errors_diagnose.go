@@ -67,7 +67,7 @@ func explainStall(ctx context.Context, c *client.Client, err error) error {
 	}
 	switch lines := problems.lines(); {
 	case isStalled(unlisted):
-		return withHint(err, "The server is stalled, and does not report the reason. "+hintStalled)
+		return withHint(err, "The server is stalled, and does not report the reason. "+hintStalled+" If a large message is on a slow network, give a longer --timeout.")
 	case unlisted != nil:
 		return withHint(err, "The server is stalled, and this user cannot read the reason. "+hintStalled+" A topic also waits while it is being restored.")
 	case len(lines) > 0:
