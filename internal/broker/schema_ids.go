@@ -12,13 +12,8 @@ import (
 // idSearchTime keeps a partition that cannot be read from failing a registration.
 const idSearchTime = 2 * time.Second
 
-// MayHaveIDs implements schemas.Conn. Keys and values both count, because readers look in all subjects of a topic.
-func (c registryConn) MayHaveIDs(ctx context.Context, fullName string, first, last uint32) bool {
-	view := c.View()
-	t, exists := view.TopicByFullName(fullName)
-	if !exists {
-		return false
-	}
+// MayHaveIDs implements schemas.Conn. All topics count, because Confluent's deserializers take the schema of any subject.
+func (c registryConn) MayHaveIDs(ctx context.Context, first, last uint32) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer c.broker.clock.AfterFunc(idSearchTime, cancel).Stop()
@@ -28,7 +23,7 @@ func (c registryConn) MayHaveIDs(ctx context.Context, fullName string, first, la
 		return first <= id && id <= last
 	}
 	own := c.Fork(c.Protocol) // Another goroutine of the connection may be reading.
-	return !own.fetcher.Lacks(ctx, view, t, func(m batch.Frame) bool {
+	return !own.fetcher.Lacks(ctx, c.View(), func(m batch.Frame) bool {
 		r.Read(m.UserHeaders())
 		return has(r.Key, true) || has(m.Payload(), false)
 	})

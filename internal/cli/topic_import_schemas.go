@@ -29,7 +29,7 @@ func idTakenRemedy(ref payload.Ref) string {
 func (m *importer) checkSchema(ctx context.Context, want *messageline.Schema) error {
 	ref := want.Ref()
 	has, err := m.meaning.schemaOf(ctx, ref)
-	const remedy = "copy the schemas first with galgo schema copy, or give --without schemas"
+	const remedy = "copy the schemas first with galgo schema copy, import into the topic whose subjects have them, or give --without schemas"
 	switch {
 	case err != nil:
 		return err

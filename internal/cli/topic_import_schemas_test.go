@@ -150,6 +150,16 @@ func TestALaterSchemaDoesNotGetTheIDOfAStoredMessage(t *testing.T) {
 	}
 }
 
+func TestASubjectOfNoTopicDoesNotGetTheIDOfAStoredMessage(t *testing.T) {
+	t.Parallel()
+	x := newCopying(t)
+	x.fill(0, galgo.Message{Payload: []byte{0, 0, 0, 0, 1, 2, 4}})
+	id := x.register("Staff", staffSchema).ID
+	if id < 1_000_000 {
+		t.Fatalf("the schema has the id %d, want one far from the stored 1", id)
+	}
+}
+
 func TestIDsStayLowUnlessATopicMayHaveThem(t *testing.T) {
 	t.Parallel()
 	x := newCopying(t)

@@ -166,12 +166,6 @@ func (a authorizer) allowsByName(who schema.Actor, rule Rule, name string) bool 
 	return a.WouldAllow(who, rule, stream, topic)
 }
 
-// TopicByFullName finds the topic after which a subject is named.
-func (v *View) TopicByFullName(name string) (*Topic, bool) {
-	t, code := v.s.catalog.topicByFullName(name)
-	return t, code == galgo.CodeOK
-}
-
 func (c *catalog) topicByFullName(name string) (*Topic, galgo.Code) {
 	if id, ok := topicname.IDIn(name); ok {
 		stream, topic := topicname.Numbers(id)

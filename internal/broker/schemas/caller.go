@@ -22,8 +22,8 @@ type Conn interface {
 	AuditRefusal(subjects.Change)
 	// CheckNextVersion returns a *subjects.Error if the users of a subject cannot bear a new version now.
 	CheckNextVersion(context.Context, subjects.Name) error
-	// MayHaveIDs reports whether a stored message of a topic may name a schema by an id from first to last.
-	MayHaveIDs(ctx context.Context, topic string, first, last uint32) bool
+	// MayHaveIDs reports whether a stored message may name a schema by an id from first to last.
+	MayHaveIDs(ctx context.Context, first, last uint32) bool
 }
 
 // Caller serves one request of a user. Its errors are a *subjects.Error.

@@ -45,7 +45,7 @@ func (c *testConn) AuditRefusal(subjects.Change) {}
 
 func (c *testConn) CheckNextVersion(context.Context, subjects.Name) error { return nil }
 
-func (c *testConn) MayHaveIDs(context.Context, string, uint32, uint32) bool { return false }
+func (c *testConn) MayHaveIDs(context.Context, uint32, uint32) bool { return false }
 
 func (c *testConn) Retry(_ context.Context, run func() galgo.Code) galgo.Code {
 	if code := run(); !code.Retriable() {

@@ -145,13 +145,12 @@ func (c *Caller) Register(p Proposal) (found Entry, _ error) {
 	return c.registered(k, result)
 }
 
-// mayReuseID reports whether the id of a registration may be one that messages of its topic have from another registry. Every reader
+// mayReuseID reports whether the id of a registration may be one that stored messages have from another registry. Every reader
 // would then decode those by the wrong schema.
 func (c *Caller) mayReuseID(r *subjects.Registration) bool {
 	const ahead = 1000 // Other registrations may come first.
-	topic, ok := r.Name.Topic()
 	last := c.Table().LastID(r.Name.Context)
-	return ok && c.view.Level().Has(schema.IDsApart) && r.GetsUsualID(c.Table()) && c.conn.MayHaveIDs(c.ctx, topic, last+1, last+ahead)
+	return c.view.Level().Has(schema.IDsApart) && r.GetsUsualID(c.Table()) && c.conn.MayHaveIDs(c.ctx, last+1, last+ahead)
 }
 
 // checkRepeat refuses a further version for the schema of a live one, which may be nil. Confluent's registry tells the two apart by
