@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"galgo"
 	"galgo/internal/backend"
@@ -15,6 +16,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/queues"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/partition/queue"
 )
 
 // Sends are checked while a topic has an ordered queue. A new queue and a seek back also take on older messages, whose keys may
@@ -24,6 +26,14 @@ import (
 type KeyFit struct {
 	topic  *metadata.Topic
 	hashes schema.KeyHashes
+}
+
+// Seek returns the step that moves the queue to an offset, unless its topic has been fenced since the check.
+func (f KeyFit) Seek(to uint64) queue.Step {
+	if f.topic == nil {
+		return queue.GuardedSeek(to, 0)
+	}
+	return queue.GuardedSeek(to, f.topic.Options.KeyMoves().Fences+1)
 }
 
 // orderedQueueTries allows for other changes of the topic, as when several workers create their queue at once.
@@ -130,12 +140,20 @@ func (c *Conn) backlogSince(ctx context.Context, view *metadata.View, t *metadat
 	return backlog, nil
 }
 
+var errSeekOutdated error = galgo.Errorf(galgo.CodeTransientNotAccepted, "the ordered queue has not moved, because the hash or the partitions of its topic were being changed while the keys of its jobs were checked; try again")
+
 // CheckReplay returns a *galgo.Error if a seek would make an ordered queue run jobs whose keys belong to other partitions. The jobs
-// of each move go from its target to below the present start.
+// of each move go from its target to below the present start. The seek must come from KeyFit.Seek.
 func (c *Conn) CheckReplay(ctx context.Context, who schema.Actor, q *queues.Queue, moves []fetch.Jobs) (none KeyFit, _ error) {
 	t := c.View().TopicOfQueue(q)
-	if !q.Own.Ordered || t == nil || !hasHashedKeys(t) {
+	switch {
+	case !q.Own.Ordered || t == nil:
 		return none, nil
+	case t.Options.KeyMoves().Step == schema.MoveFenced: // The change may have asked for unfinished jobs already.
+		c.awaitKeyMove(ctx, t)
+		return none, errSeekOutdated
+	case !hasHashedKeys(t):
+		return KeyFit{t, schema.AllKeyHashes}, nil
 	}
 	fit, job, err := c.searchBacklog(ctx, who, t, slices.DeleteFunc(moves, func(m fetch.Jobs) bool { return m.From >= m.Below }))
 	if job == nil {
@@ -162,7 +180,7 @@ func (c *Conn) SettleBacklog(ctx context.Context, fit KeyFit) error {
 	}
 	settled, _ := now.Options.SettledHashes()
 	if now.Partitions != t.Partitions || settled&^fit.hashes != 0 {
-		return galgo.Errorf(galgo.CodeTransientNotAccepted, "the ordered queue has not moved, because its topic has got another hash or other partitions while the keys of its jobs were checked; try again")
+		return errSeekOutdated
 	}
 	return nil
 }
@@ -172,12 +190,16 @@ type strayJob struct {
 	partition uint32
 	offset    uint64
 	hidden    bool
-	copied    bool // see fetch.IsStrayCopy
+	copied    bool   // see fetch.IsStrayCopy
+	movedAt   uint64 // see fetch.JobKeys
 }
 
 func (j *strayJob) String() string {
 	if j.copied {
 		return fmt.Sprintf("message %d:%d is a dead letter whose key one of Iggy's SDKs may have hashed for another number of partitions, and not sent", j.partition, j.offset)
+	}
+	if j.movedAt != 0 {
+		return fmt.Sprintf("message %d:%d is older than the topic's number of partitions, and one of Iggy's SDKs may have hashed its key and not sent it", j.partition, j.offset)
 	}
 	if j.hidden {
 		return fmt.Sprintf("message %d:%d may be from one of Iggy's SDKs, which hash a key their own way and do not send it, while the topic's other keys have another hash", j.partition, j.offset)
@@ -187,6 +209,9 @@ func (j *strayJob) String() string {
 
 // safeAfter names the time after which a backlog has no such job.
 func (j *strayJob) safeAfter() string {
+	if j.movedAt != 0 {
+		return time.UnixMicro(int64(j.movedAt)).UTC().Format(time.RFC3339Nano)
+	}
 	if j.hidden || j.copied {
 		return "the last such message without a key"
 	}
@@ -238,7 +263,7 @@ func (c *Conn) searchUnder(ctx context.Context, who schema.Actor, t *metadata.To
 		})
 		switch {
 		case keys.Misplaced:
-			return backlogKeys{misplaced: &strayJob{partition: jobs.Partition.ID, offset: keys.Offset, copied: keys.StrayCopy}}, nil
+			return backlogKeys{misplaced: &strayJob{partition: jobs.Partition.ID, offset: keys.Offset, copied: keys.StrayCopy, movedAt: keys.MovedAt}}, nil
 		case code != galgo.CodeOK:
 			return all, galgo.Errorf(code, "the keys of an ordered queue's jobs are checked first, and that has reached offset %d of partition %d; try again, and it goes on from there",
 				keys.Offset, jobs.Partition.ID)

@@ -96,3 +96,29 @@ func TestNoSeekGoesOnAfterASendHasSettledAnotherHash(t *testing.T) {
 		}
 	})
 }
+
+func TestASeekNamesTheFencesAtItsCheck(t *testing.T) {
+	for _, partitions := range []uint32{1, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			r.makeTopic(partitions)
+			who := r.root()
+			q, err := r.conn.CreateQueue(t.Context(), &who, r.presentTopic(), orderedQueue)
+			if err != nil {
+				t.Fatal(err)
+			}
+			of := r.presentTopic()
+			fence := metadata.KeyMoveStep{Stream: of.Stream, Topic: of.ID, CreatedAt: of.CreatedAt, From: of.Options.KeyMoves(), To: schema.MoveFenced}
+			r.node.Between(func() { r.node.Decide(metadata.Request{Operation: schema.OperationStepKeyMove, Body: fence.Encode()}) })
+			_, err = r.conn.CheckReplay(t.Context(), who.Actor, q, nil)
+			if err == nil {
+				t.Error("a seek passes a fence, behind which a change has found no jobs")
+			}
+			fit, err := r.conn.CheckReplay(t.Context(), who.Actor, q, nil)
+			seek := fit.Seek(0)
+			if err != nil || seek.Placement() != fence.From.Fences+2 {
+				t.Errorf("after the fence the seek is %+v, %v", seek, err)
+			}
+		})
+	}
+}

@@ -1,6 +1,8 @@
 package metadata
 
 import (
+	"cmp"
+
 	"galgo"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/stored"
@@ -22,10 +24,28 @@ func (s *state) lacksFence(t *Topic, partitions uint32, hash galgo.KeyHash) bool
 	return s.needsFence(t, partitions, hash) && t.Options.KeyMoves().Step != schema.MoveFenced
 }
 
-// endKeyMove lifts the fence in t, a changed copy of old that is not stored yet, if the change has used it.
+// endKeyMove lifts the fence in t, a changed copy of old that is not stored yet, if the change has used it. It also notes when
+// hidden keys have moved. If the new number of partitions divides the old, the keys of those that are left stay there.
 func (s *state) endKeyMove(old, t *Topic) {
+	if t.Partitions > 0 && old.Partitions%t.Partitions != 0 {
+		t.Options = t.Options.MovingHiddenKeys(s.timestamp)
+	}
 	if s.needsFence(old, t.Partitions, t.Options.KeyHash) {
 		t.Options = t.Options.WithKeyMoves(old.Options.KeyMoves().At(schema.NotMoving))
+	}
+}
+
+// notePastGrowth is for the raise, and changes t, a copy that is not stored yet. Below Level7, only added partitions leave a trace.
+func (s *state) notePastGrowth(t *Topic) {
+	var first, last uint64
+	for p := range s.catalog.Partitions(t) {
+		if !p.WasEmptied() {
+			first, last = cmp.Or(first, p.CreatedAt), p.CreatedAt
+		}
+	}
+	restore := &s.restore.last
+	if last > first && (first < restore.Started || last > restore.Ended) { // A restore may take several ops for one topic.
+		t.Options = t.Options.MovingHiddenKeys(last)
 	}
 }
 

@@ -59,6 +59,7 @@ func (s *state) raised(old *Topic, optionsKeep bool) *Topic {
 		optionsKeep = true
 	}
 	t.Options = t.Options.WithUnknownSenders().Upgraded(t.Partitions, optionsKeep)
+	s.notePastGrowth(&t)
 	return &t
 }
 

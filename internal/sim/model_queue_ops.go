@@ -280,6 +280,9 @@ func (c *queueChange) changeDead(s *queue.Step, below uint64) (changed uint64) {
 			continue
 		case s.Action == queue.Revive:
 			c.w.cover.QueueRevived++
+			if m.key == 0 && c.q.hiddenKeys && c.q.order != queue.Unordered {
+				m.key = queue.AnyKey
+			}
 			c.join(offset, m)
 			m.attempts = 0
 		case s.Action == queue.Discard:

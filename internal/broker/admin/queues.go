@@ -18,6 +18,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/queues"
+	"galgo/internal/partition"
 	"galgo/internal/partition/queue"
 )
 
@@ -156,27 +157,32 @@ func seekQueue(c Caller, r adminapi.QueueSeek) (result adminapi.QueueMoves, _ er
 		op = policy.ACLRead
 	}
 	q, err := openQueue(c, r.NamedQueue, op, action)
+	var fit broker.KeyFit
 	if err == nil {
-		result.Moves, err = q.planSeek(r)
+		result.Moves, fit, err = q.planSeek(r)
 	}
 	if err != nil || r.DryRun {
 		return result, err
 	}
 	var changes []dispatch.Change
 	for _, m := range result.Moves {
-		changes = append(changes, dispatch.Change{Source: q.Sources[m.Partition], Steps: []queue.Step{{Action: queue.Seek, From: m.To}}})
+		changes = append(changes, dispatch.Change{Source: q.Sources[m.Partition], Steps: []queue.Step{fit.Seek(m.To)}})
 	}
 	if failed := q.apply(changes); len(failed) > 0 {
-		err = galgo.Errorf(galgo.CodeTransientNotCommitted, "queue %q has moved in %d of %d partitions, but %s; seek there again", r.Name, len(changes)-len(failed), len(changes), unavailable(failed))
+		reason := unavailable(failed)
+		if slices.ContainsFunc(changes, func(c dispatch.Change) bool { return c.Code == partition.CodeKeysMoved }) {
+			reason = "then a change of its topic's hash or partitions has begun"
+		}
+		err = galgo.Errorf(galgo.CodeTransientNotCommitted, "queue %q has moved in %d of %d partitions, but %s; seek there again", r.Name, len(changes)-len(failed), len(changes), reason)
 	}
 	q.auditQueue(action, err, slog.String("moves", describeMoves(result.Moves)), slog.Int("partitions", len(changes)))
 	return result, err
 }
 
 // planSeek fails unless the queue can move in every chosen partition.
-func (c queueCall) planSeek(r adminapi.QueueSeek) ([]adminapi.QueueMove, error) {
+func (c queueCall) planSeek(r adminapi.QueueSeek) (_ []adminapi.QueueMove, none broker.KeyFit, _ error) {
 	if !slices.Contains([]galgo.PollingKind{galgo.PollFirst, galgo.PollLast, galgo.PollFromOffset, galgo.PollFromTimestamp}, r.To.Kind) {
-		return nil, galgo.Errorf(galgo.CodeInvalidCommand, "the seek of queue %q has no position; want the start, the end, an offset or a time", c.Name)
+		return nil, none, galgo.Errorf(galgo.CodeInvalidCommand, "the seek of queue %q has no position; want the start, the end, an offset or a time", c.Name)
 	}
 	sources := c.Sources
 	if len(r.Partitions) > 0 {
@@ -185,7 +191,7 @@ func (c queueCall) planSeek(r adminapi.QueueSeek) ([]adminapi.QueueMove, error) 
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(r.Partitions))) {
 		source, err := c.Source(id)
 		if err != nil {
-			return nil, err
+			return nil, none, err
 		}
 		sources = append(sources, source)
 	}
@@ -193,7 +199,7 @@ func (c queueCall) planSeek(r adminapi.QueueSeek) ([]adminapi.QueueMove, error) 
 	for i, now := range describeSources(c.Caller, sources) {
 		p := sources[i].Partition
 		if now == nil {
-			return nil, galgo.Errorf(galgo.CodeTransientNotAccepted, "queue %q has not moved, because %s; try again", c.Name, unavailable([]uint32{p.ID}))
+			return nil, none, galgo.Errorf(galgo.CodeTransientNotAccepted, "queue %q has not moved, because %s; try again", c.Name, unavailable([]uint32{p.ID}))
 		}
 		moves[i] = adminapi.QueueMove{Partition: p.ID, From: now.StartOffset()}
 	}
@@ -203,24 +209,24 @@ func (c queueCall) planSeek(r adminapi.QueueSeek) ([]adminapi.QueueMove, error) 
 		return code
 	})
 	if code != galgo.CodeOK {
-		return nil, broker.ErrorOf(code)
+		return nil, none, broker.ErrorOf(code)
 	}
 	replayed := make([]fetch.Jobs, len(moves))
 	for i, m := range moves {
 		if r.To.Kind == galgo.PollFromOffset && r.To.Value > ends[i] {
-			return nil, galgo.Errorf(galgo.CodeInvalidOffset, "queue %q cannot move to offset %d, because partition %d ends at %d", c.Name, r.To.Value, m.Partition, ends[i])
+			return nil, none, galgo.Errorf(galgo.CodeInvalidOffset, "queue %q cannot move to offset %d, because partition %d ends at %d", c.Name, r.To.Value, m.Partition, ends[i])
 		}
 		replayed[i] = fetch.Jobs{Partition: sources[i].Partition, From: m.To, Below: m.From}
 		// Even a seek into the past skips delayed messages, because their offsets say when they were sent.
 		if m.From < m.To && !r.Force && !r.DryRun {
-			return nil, galgo.Errorf(metadata.GroupInUse, "queue %q has not moved, because it would skip unfinished messages, which may be delayed ones, from offset %d of partition %d on; seek to that offset, or force the seek", c.Name, m.From, m.Partition)
+			return nil, none, galgo.Errorf(metadata.GroupInUse, "queue %q has not moved, because it would skip unfinished messages, which may be delayed ones, from offset %d of partition %d on; seek to that offset, or force the seek", c.Name, m.From, m.Partition)
 		}
 	}
 	fit, err := c.Conn().CheckReplay(c.Context(), c.Session().Actor, c.Queue.Queue, replayed)
 	if err == nil && !r.DryRun {
 		err = c.Conn().SettleBacklog(c.Context(), fit)
 	}
-	return moves, err
+	return moves, fit, err
 }
 
 func (c queueCall) locate(p *metadata.Partition, to galgo.PollingStrategy, clock position.Clock) (offset, end uint64, failure galgo.Code) {

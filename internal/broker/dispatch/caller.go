@@ -12,6 +12,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
 	"galgo/internal/partition/queue"
 )
 
@@ -58,7 +59,8 @@ type Change struct {
 	// Steps may have any action but Take and List, and any total weight. They must not be changed afterwards.
 	Steps []queue.Step
 
-	// Code is CodeInvalidCommand if a step is not valid. Results has one for each step if it is CodeOK; their runs are shared.
+	// Code is CodeInvalidCommand if a step is not valid, and partition.CodeKeysMoved if a queue.GuardedSeek has come too late.
+	// Results has one for each step if it is CodeOK; their runs are shared.
 	Code    galgo.Code
 	Results []queue.Result
 
@@ -108,6 +110,11 @@ func (c Caller) awaitChanges(changes []Change) {
 			change.Code, change.Results = call.code, append(change.Results, call.results...)
 		}
 		change.calls = nil
+		for i, result := range change.Results {
+			if change.Steps[i].WasVoid(result) {
+				change.Code = partition.CodeKeysMoved
+			}
+		}
 	}
 }
 

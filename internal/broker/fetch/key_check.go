@@ -149,10 +149,10 @@ func (c *keyChecker) mayHaveOpenTransaction(ctx context.Context, p *metadata.Par
 func (c *keyChecker) read(ctx context.Context, p *metadata.Partition, from, end uint64, misplaced func(key []byte, isValue bool)) (below uint64, ended bool) {
 	var r record.Record
 	below, mixed := from, false
-	visit := func(offset uint64, _ batch.Batch, m batch.Frame) {
+	visit := func(offset uint64, b batch.Batch, m batch.Frame) {
 		r.Read(m.UserHeaders())
 		if c.jobs != nil {
-			c.jobs.note(offset, m.ID(), &r, c.topic.Partitions)
+			c.jobs.note(offset, b.BaseTimestamp(), m.ID(), &r, c.topic.Partitions)
 		}
 		if c.isMisplaced(&r, p.ID) {
 			misplaced(r.Key, !r.Null)

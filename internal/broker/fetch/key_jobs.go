@@ -30,7 +30,9 @@ type checkedRange struct {
 	from, below uint64
 	hidden      offsetRange // encloses the messages that may hide a key, if their topic does
 	strays      offsetRange // likewise, those of them for which IsStrayCopy holds
+	early       offsetRange // likewise, those other than copies that were stored before movedAt
 	hiding      KeyHiding
+	movedAt     uint64 // see schema.TopicOptions.HiddenKeysMovedAt
 }
 
 type offsetRange struct{ from, below uint64 }
@@ -44,13 +46,16 @@ func (r *offsetRange) add(offset uint64) {
 
 func (r offsetRange) meets(from, below uint64) bool { return r.from < below && from < r.below }
 
-func (c *checkedRange) note(offset uint64, id galgo.MessageID, r *record.Record, partitions uint32) {
+func (c *checkedRange) note(offset, storedAt uint64, id galgo.MessageID, r *record.Record, partitions uint32) {
 	if !c.hiding.MayHide(r.Key, id) {
 		return
 	}
 	c.hidden.add(offset)
-	if IsStrayCopy(r, partitions) {
+	switch {
+	case IsStrayCopy(r, partitions):
 		c.strays.add(offset)
+	case storedAt < c.movedAt && r.LastHeader(HeaderCopiedFrom) == nil:
+		c.early.add(offset)
 	}
 }
 
@@ -60,6 +65,8 @@ type JobKeys struct {
 	Offset           uint64
 	Misplaced, Ended bool
 	StrayCopy        bool // the Misplaced job is one; see IsStrayCopy
+	// MovedAt, unless it is 0, is the time in µs before which the Misplaced job has hidden a key for another number of partitions.
+	MovedAt uint64
 	// Hidden means that a job has no key, and may be from one of Iggy's SDKs. HiddenAt is the last such job.
 	Hidden   bool
 	HiddenAt uint64
@@ -70,9 +77,9 @@ func (f *Fetcher) FindMisplaced(ctx context.Context, t *metadata.Topic, hash gal
 	p, end := jobs.Partition, cmp.Or(jobs.Below, noEnd)
 	at := jobPlacement{placement{p.Group, p.PurgeGeneration, t.Partitions, hash}, jobs.Epoch}
 	checked := f.service.jobKeys.Get(at)
-	hiding := KeyHidingOf(t)
-	if jobs.From < checked.from || jobs.From > checked.below || hiding != checked.hiding {
-		checked = checkedRange{from: jobs.From, below: jobs.From, hiding: hiding}
+	hiding, movedAt := KeyHidingOf(t), t.Options.HiddenKeysMovedAt()
+	if jobs.From < checked.from || jobs.From > checked.below || hiding != checked.hiding || movedAt != checked.movedAt {
+		checked = checkedRange{from: jobs.From, below: jobs.From, hiding: hiding, movedAt: movedAt}
 	}
 	c := keyChecker{KeyCheck: KeyCheck{Partitions: t.Partitions, KeyHash: hash}, fetcher: f, topic: t, left: keyCheckBytes, jobs: &checked}
 	checked.below, found.Ended = c.read(ctx, p, checked.below, end, func([]byte, bool) {})
@@ -81,6 +88,9 @@ func (f *Fetcher) FindMisplaced(ctx context.Context, t *metadata.Topic, hash gal
 	found.Hidden, found.HiddenAt = t.Options.Configs.MayHideKeys() && checked.hidden.meets(jobs.From, end), checked.hidden.below-1
 	if found.Hidden && !found.Misplaced && checked.strays.meets(jobs.From, end) {
 		found.Offset, found.Misplaced, found.StrayCopy = checked.strays.below-1, true, true
+	}
+	if found.Hidden && !found.Misplaced && checked.early.meets(jobs.From, end) {
+		found.Offset, found.Misplaced, found.MovedAt = checked.early.below-1, true, movedAt
 	}
 	return found
 }

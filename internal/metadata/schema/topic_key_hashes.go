@@ -97,6 +97,20 @@ func (o TopicOptions) WithHiddenKeys() TopicOptions {
 	return o
 }
 
+// HiddenKeysMovedAt returns the time in µs at which another number of partitions has last moved hidden keys, or 0.
+func (o *TopicOptions) HiddenKeysMovedAt() uint64 {
+	at, _ := strconv.ParseUint(o.Configs.Get(noteResized), 10, 64) // Only the server writes notes.
+	return at
+}
+
+// MovingHiddenKeys returns the options of a topic whose keys get other partitions at a time in µs. A stored key shows that by itself.
+func (o TopicOptions) MovingHiddenKeys(at uint64) TopicOptions {
+	if o.Configs.MayHideKeys() {
+		o.Configs = o.Configs.with(noteResized, strconv.FormatUint(at, 10)).withRoom()
+	}
+	return o
+}
+
 // hiddenInCopy is the value of noteHiddenKeys in a mirror's copy.
 const hiddenInCopy = "copy"
 

@@ -17,7 +17,7 @@ const noteOverfull = notePrefix + "overfull"
 // normalizedMax is the most bytes that Normalized, KeepingUnread and the notes about keys add to the configs.
 var normalizedMax = len(NewTopicConfigs(map[string]string{
 	ConfigRetentionMs: longest, ConfigRetentionBytes: "-1", ConfigCleanupPolicy: "delete", ConfigCompression: "gzip", noteOverfull: "true", noteKeyHashes: "255",
-	noteKeyMoves: "4294967295/2", noteHiddenKeys: "true",
+	noteKeyMoves: "4294967295/2", noteHiddenKeys: "true", noteResized: "18446744073709551615",
 }).withKept(ConfigKeepUnread))
 
 func (k TopicConfigs) withRoom() TopicConfigs {

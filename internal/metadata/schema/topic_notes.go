@@ -31,6 +31,8 @@ const (
 	noteHiddenKeys = notePrefix + "key.hidden"
 	// noteKeyMoves has, from Level7 on, the two numbers of KeyMoves, with a slash between them.
 	noteKeyMoves = notePrefix + "key.moves"
+	// noteResized has, from Level7 on, the time of HiddenKeysMovedAt.
+	noteResized = notePrefix + "key.resized"
 )
 
 // ConfigTimestampType says whether consumers get the time of the producer or of the server.

@@ -280,7 +280,7 @@ func (c *change) changeDead(s *Step) Result {
 		}
 		switch s.Action {
 		case Revive:
-			c.begin(r)
+			c.begin(c.assumeHiddenKey(r))
 		case Discard:
 			c.finish(r)
 		case Export:

@@ -220,6 +220,16 @@ func (q *queue) assumeHiddenKeys() {
 	q.indexKeys()
 }
 
+// assumeHiddenKey makes up for assumeHiddenKeys in a dead letter that begins again. Its run does not say whether its scan has looked.
+func (q *queue) assumeHiddenKey(r Run) Run {
+	if r.Key == 0 && q.hiddenKeys && q.order != Unordered {
+		q.finish(r)
+		r.Key = AnyKey
+		q.insert(r)
+	}
+	return r
+}
+
 // advanceKeys makes the next message of each free key Ready, as of a time in ms. An excluded key stays among the freed ones.
 func (q *queue) advanceKeys(now uint64) {
 	var excluded []uint64

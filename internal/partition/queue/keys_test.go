@@ -79,6 +79,23 @@ func TestNoHiddenKeyOvertakesTheMessagesThatWereScannedWithoutKeys(t *testing.T)
 	p.expect(take(3, 9), "8-9#1")
 }
 
+func TestADeadLetterThatWasScannedWithoutAKeyIsRetriedAlone(t *testing.T) {
+	for _, order := range []Order{DeadPass, DeadStop} {
+		p := newOrdered(t, order, ".")
+		p.expect(take(1, 1), "0-1#1")
+		p.do(p.ack(Reject, 1, 0, 1))
+		p.rules.HiddenKeys = true
+		p.sendKeys("a?")
+		p.expect(take(1, 9), "1-2#1")
+		p.do(Step{Action: Revive, To: End})
+		p.expect(take(2, 9), "")
+		p.do(p.ack(Accept, 1, 1, 2))
+		p.expect(take(2, 9), "0-1#1")
+		p.do(p.ack(Accept, 2, 0, 1))
+		p.expect(take(2, 9), "2-3#1")
+	}
+}
+
 func TestAMessageWithAHiddenKeyRunsAlone(t *testing.T) {
 	p := newOrdered(t, DeadPass, "aba??.ab")
 	p.expect(take(1, 9), "0-2#1")

@@ -112,6 +112,7 @@ const (
 	// Start creates the queue at the offset From, unless it exists.
 	Start
 	// Seek makes the queue deliver all messages from the offset From on again, and finishes the earlier ones unless they are dead.
+	// Count is for the primary alone; see GuardedSeek.
 	Seek
 	// Skip finishes the backlog between two offsets, where a read has found no message. Takes would need an op for each few
 	// offsets of a gap that compaction has left.

@@ -12,11 +12,13 @@ import (
 
 	"galgo"
 	"galgo/internal/api/permission"
+	"galgo/internal/broker"
 	"galgo/internal/broker/dispatch"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/queues"
+	"galgo/internal/partition"
 	"galgo/internal/partition/queue"
 	"galgo/internal/protocol/kafka/gaps"
 	"galgo/internal/protocol/kafka/share"
@@ -137,6 +139,7 @@ func (g *shareGroup) seekQueue(r *request, item kmsg.AlterShareGroupOffsetsReque
 		d = cmp.Or(d, negativeStart)
 	}
 	var changes []dispatch.Change
+	var fit broker.KeyFit
 	if !d.failed() {
 		existed := r.conn.View().Queues().Has(t.Stream, t.ID, g.name)
 		q, refusal := ensureQueue(r, g.name, t)
@@ -146,7 +149,7 @@ func (g *shareGroup) seekQueue(r *request, item kmsg.AlterShareGroupOffsetsReque
 		}
 		if !d.failed() {
 			changes = startsOf(r, t, q)
-			d = g.checkReplay(r, q, changes, item.Partitions)
+			fit, d = g.checkReplay(r, q, changes, item.Partitions)
 		}
 		if d.failed() {
 			changes = nil
@@ -155,7 +158,7 @@ func (g *shareGroup) seekQueue(r *request, item kmsg.AlterShareGroupOffsetsReque
 	for _, p := range item.Partitions {
 		if uint(p.Partition) < uint(len(changes)) {
 			to := seekTarget(r, changes[p.Partition].Source.Partition, uint64(p.StartOffset))
-			changes[p.Partition].Steps = []queue.Step{{Action: queue.Seek, From: to}}
+			changes[p.Partition].Steps = []queue.Step{fit.Seek(to)}
 			g.warnOfSkip(r, item.Topic, changes[p.Partition].Source, to)
 		}
 	}
@@ -163,11 +166,18 @@ func (g *shareGroup) seekQueue(r *request, item kmsg.AlterShareGroupOffsetsReque
 	for _, p := range item.Partitions {
 		outcome := cmp.Or(d, apiError{code: kerr.UnknownTopicOrPartition.Code})
 		if uint(p.Partition) < uint(len(changes)) {
-			outcome.code = r.code(changes[p.Partition].Code)
+			outcome = seekOutcome(r, changes[p.Partition].Code)
 		}
 		result.Partitions = append(result.Partitions, kmsg.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: outcome.code, ErrorMessage: outcome.text})
 	}
 	return result
+}
+
+func seekOutcome(r *request, code galgo.Code) apiError {
+	if code == partition.CodeKeysMoved {
+		return newAPIError(kerr.CoordinatorLoadInProgress, "the ordered queue has not moved here, because a change of its topic's hash or partitions has begun; try again")
+	}
+	return apiError{code: r.code(code)}
 }
 
 // seekTarget turns the earliest offset that Kafka's tools are told into the real one. The jobs before it are those that queues
@@ -203,7 +213,7 @@ func (g *shareGroup) checkReset(r *request, t *metadata.Topic, q *queues.Queue, 
 	return apiError{}
 }
 
-func (g *shareGroup) checkReplay(r *request, q *queues.Queue, all []dispatch.Change, starts []kmsg.AlterShareGroupOffsetsRequestTopicPartition) apiError {
+func (g *shareGroup) checkReplay(r *request, q *queues.Queue, all []dispatch.Change, starts []kmsg.AlterShareGroupOffsetsRequestTopicPartition) (broker.KeyFit, apiError) {
 	var moves []fetch.Jobs
 	for _, start := range starts {
 		if uint(start.Partition) < uint(len(all)) {
@@ -218,11 +228,11 @@ func (g *shareGroup) checkReplay(r *request, q *queues.Queue, all []dispatch.Cha
 	}
 	switch code, _ := galgo.CodeOf(err); {
 	case code.Retriable():
-		return newAPIError(kerr.CoordinatorLoadInProgress, "%s", detailOf(err))
+		return fit, newAPIError(kerr.CoordinatorLoadInProgress, "%s", detailOf(err))
 	case err != nil:
-		return newAPIError(kerr.PolicyViolation, "%s", detailOf(err))
+		return fit, newAPIError(kerr.PolicyViolation, "%s", detailOf(err))
 	}
-	return apiError{}
+	return fit, apiError{}
 }
 
 // warnOfSkip precedes a seek. Kafka's requests cannot be forced, so unfinished messages only cause a warning.

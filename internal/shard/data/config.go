@@ -71,7 +71,7 @@ type Config struct {
 	// GroupDeleted reports whether the metadata has deleted a consumer group of the partition's
 	// topic. It may be nil.
 	GroupDeleted func(partition vsr.GroupID, group uint32) bool
-	// CheckPlacement returns the code for the partition.SendRequest.Placement of a send. Nil admits all.
+	// CheckPlacement returns the code for the partition.SendRequest.Placement of a send or a seek. Nil admits all.
 	CheckPlacement func(vsr.GroupID, *partition.SendRequest) galgo.Code
 	// EndedSessions returns a function that reports whether a shared session had ended at the time of this call. It may
 	// be nil.

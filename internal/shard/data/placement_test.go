@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/partition"
+	"galgo/internal/partition/queue"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
@@ -36,5 +37,28 @@ func TestBehindABarrierEachBatchFromBeforeAMoveIsVisibleOrRefused(t *testing.T) 
 	drive(d, exec)
 	if *inFlight != galgo.CodeOK || visible != 2 || *late != partition.CodeKeysMoved || *checked != galgo.CodeOK {
 		t.Errorf("in flight: %v, with %d messages behind the barrier; late: %v; checked again: %v", *inFlight, visible, *late, *checked)
+	}
+}
+
+func TestASeekFromBeforeAFenceIsVoidAndTheRestOfItsOpGoesOn(t *testing.T) {
+	d, exec := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
+		c.Clocks = func() (int64, int64) { return 1, 1 }
+		c.CheckPlacement = func(_ vsr.GroupID, req *partition.SendRequest) galgo.Code {
+			if req.Placement == 1 {
+				return partition.CodeKeysMoved
+			}
+			return galgo.CodeOK
+		}
+	})
+	d.Create(spec(1))
+	stored(t, d, exec, 1, 10)
+	for placement, start := range []uint64{0, 1, 0} {
+		seek, reply := queue.GuardedSeek(0, uint32(placement)), partition.OffsetReply{}
+		steps := []queue.Step{{Action: queue.Start}, {Action: queue.Seek, From: 1}, seek}
+		d.WriteQueue(1, queue.Op{Steps: steps}, func(r partition.OffsetReply) { reply = r })
+		drive(d, exec)
+		if reply.Code != galgo.CodeOK || reply.Queue.Status.StartOffset() != start || seek.WasVoid(reply.Queue.Results[2]) != (start == 1) || steps[2] != seek {
+			t.Errorf("the placement %d gives %v and %+v, want the start %d", placement, reply.Code, reply.Queue, start)
+		}
 	}
 }

@@ -1,6 +1,8 @@
 package data
 
 import (
+	"slices"
+
 	"galgo"
 	"galgo/internal/partition"
 	"galgo/internal/partition/queue"
@@ -44,6 +46,25 @@ func (qs *queueOps) admit(g *dataGroup, op *queue.Op, log *queue.Log) bool {
 	return true
 }
 
+// voidLateSeeks voids each queue.GuardedSeek whose topic has been fenced since its check. It returns false if it cannot tell.
+func (d *Shard) voidLateSeeks(g *dataGroup, op *queue.Op) bool {
+	for i := range op.Steps {
+		placement := op.Steps[i].Placement()
+		if placement == 0 || d.cfg.CheckPlacement == nil {
+			continue
+		}
+		switch d.cfg.CheckPlacement(g.spec.ID, &partition.SendRequest{Placement: placement}) {
+		case galgo.CodeOK:
+		case partition.CodeKeysMoved:
+			op.Steps = slices.Clone(op.Steps) // The sender may be reading them.
+			op.Steps[i].Void()
+		default:
+			return false
+		}
+	}
+	return true
+}
+
 // WriteQueue runs the op of a queue: through the group's log, unless it would change nothing.
 func (d *Shard) WriteQueue(group uint64, op queue.Op, done func(partition.OffsetReply)) {
 	refuse := func(code galgo.Code) { done(partition.OffsetReply{Code: code}) }
@@ -60,6 +81,8 @@ func (d *Shard) WriteQueue(group uint64, op queue.Op, done func(partition.Offset
 			case d.deleter.consumerGroupDeleted(g, op.Queue):
 				refuse(galgo.CodeConsumerGroupIDNotFound)
 			case g.lacksImport() || op.Generation > g.machine.Generation(), g.machine.Frontier().Copying():
+				refuse(galgo.CodeTransientNotAccepted)
+			case !d.voidLateSeeks(g, &op):
 				refuse(galgo.CodeTransientNotAccepted)
 			case d.queueOps.admit(g, &op, log):
 				return vsr.Request{Operation: partition.OpQueue, Timestamp: ts, Body: op.Append(nil)}, true

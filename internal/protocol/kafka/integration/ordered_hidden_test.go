@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -174,6 +175,59 @@ func TestAnOrderedQueueTakesOnNoHiddenKeysBesideThoseOfAnotherHash(t *testing.T)
 	_, err = k.queue().Create(t.Context(), client.Beginning(), client.QueueOptions{Ordered: new(true)})
 	k.refuses(err, galgo.CodeInvalidOffset)
 	k.is(strings.Contains(fmt.Sprint(err), "Iggy's SDKs"), "true")
+}
+
+// refusesHiddenKeysUpToATime expects that a new ordered queue and a seek refuse the jobs of a topic, and name a time that serves.
+func (k keyedTopic) refusesHiddenKeysUpToATime() {
+	ctx, ordered := k.t.Context(), client.QueueOptions{Ordered: new(true)}
+	_, err := k.queue().Create(ctx, client.Beginning(), ordered)
+	k.refuses(err, galgo.CodeInvalidOffset)
+	from, err := time.Parse(time.RFC3339, regexp.MustCompile(`\d{4}-\S+Z`).FindString(fmt.Sprint(err)))
+	k.ok(err)
+	k.ok(k.sdk("t").send(0, galgo.Message{ID: sdkID, Timestamp: 1, Payload: []byte("later")}))
+	_, err = k.queue().Create(ctx, client.AtTime(from), ordered)
+	k.ok(err)
+	k.finish(1)
+	_, err = k.queue().Seek(ctx, client.QueueSeek{To: client.Beginning()})
+	k.refuses(err, galgo.CodeInvalidOffset)
+}
+
+func TestAnOrderedQueueTakesOnNoHiddenKeysFromBeforeAResize(t *testing.T) {
+	t.Parallel()
+	for name, resize := range map[string]func(keyedTopic){
+		"iggy adds":  func(k keyedTopic) { k.ok(k.own.CreatePartitions(k.t.Context(), kafkaStream, topicT, 1)) },
+		"kafka adds": func(k keyedTopic) { k.succeeds(growthOf("t", keyedPartitions+1)) },
+		"deletes":    func(k keyedTopic) { k.ok(k.own.DeletePartitions(k.t.Context(), kafkaStream, topicT, 1)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := newKeyedTopic(t)
+			k.hideKeys()
+			resize(k)
+			k.refusesHiddenKeysUpToATime()
+		})
+	}
+	t.Run("before the upgrade", func(t *testing.T) {
+		disk := memdisk.New(memdisk.Options{})
+		t.Run("before", func(t *testing.T) {
+			k := keyedAt(t, withTopic(kafkatest.StartOn(t, disk, func(c *config.Config) { c.Cluster.LevelMax = int(schema.Level6) }), keyedPartitions))
+			k.ok(k.setHash(galgo.KeyHashIggy))
+			k.hideKeys()
+			k.ok(k.own.CreatePartitions(t.Context(), kafkaStream, topicT, 1))
+		})
+		k := keyedAt(t, kafkatest.StartOn(t, disk))
+		k.Do("POST /v1/cluster/upgrade", "").Want(http.StatusNoContent)
+		k.refusesHiddenKeysUpToATime()
+	})
+}
+
+func TestHiddenKeysStayInPlaceIfTheNewNumberOfPartitionsDividesTheOld(t *testing.T) {
+	t.Parallel()
+	for _, left := range []uint32{1, 2} {
+		k := keyedAt(t, withTopic(kafkatest.Start(t), 4))
+		k.sdk("t").hideKeysIn(4)
+		k.ok(k.own.DeletePartitions(t.Context(), kafkaStream, topicT, 4-left))
+		k.ordered()
+	}
 }
 
 func TestJobsWithoutKeysHoldUpNoSenderThatShowsItsKeys(t *testing.T) {
