@@ -42,10 +42,10 @@ func CheckLateBatch(view *metadata.View, group uint64, b batch.Batch) galgo.Code
 
 // fittingStored is fit for a batch of unknown origin. It goes by the messages alone, as the check of a backlog does.
 func (r *keyRule) fittingStored(b batch.Batch) (schema.KeyHashes, error) {
-	left, hiding, configs := r.hashes, fetch.KeyHidingOf(r.topic), r.topic.Options.Configs
+	left, configs := r.hashes, r.topic.Options.Configs
 	mayHide, anyTombstones := configs.MayHideKeys(), configs.Compacted()
 	err := validation.EachKey(b, func(_ int, k validation.Keyed) bool {
-		hidden := mayHide && k.Message != nil && hiding.MayHide(k.Key, k.ID)
+		hidden := mayHide && k.Message != nil && fetch.MayHideKey(k.Key, k.ID)
 		switch {
 		case hidden && fetch.IsStrayCopy(k.Message, r.topic.Partitions):
 			left = 0

@@ -54,7 +54,8 @@ func (v *View) PlanMirroredTopic(mirror uint64, source SourceTopic, d Defaults) 
 		return nil, nil, withCode(err)
 	}
 	sameTier := c.From.Configs.LocalRetention() == c.To.Configs.LocalRetention() && c.From.Configs.MirrorSetsTier() == c.To.Configs.MirrorSetsTier()
-	sameNotes := c.From.Configs.IsProtectedAtSource() == c.To.Configs.IsProtectedAtSource() && c.From.LacksOriginalIDs() == c.To.LacksOriginalIDs()
+	sameNotes := c.From.Configs.IsProtectedAtSource() == c.To.Configs.IsProtectedAtSource() &&
+		c.From.Configs.MayHideKeys() == c.To.Configs.MayHideKeys() && c.From.HiddenKeysMovedAt() == c.To.HiddenKeysMovedAt()
 	if c.Topic.Added > 0 && len(c.Epochs) == 0 && !mirrors.Overwrites(&c.From, &c.To, v.s.level) && sameTier && sameNotes {
 		return nil, omitted, nil
 	}

@@ -47,7 +47,6 @@ type copier struct {
 	now         time.Time
 	headersOnly bool
 	mayHideKeys bool
-	hiding      fetch.KeyHiding
 	partitions  uint32
 
 	decoder record.Decoder
@@ -59,7 +58,7 @@ func newCopier(view *metadata.View, source Source, epoch uint64, now time.Time) 
 	stream, _ := view.Stream(galgo.NumericID(t.Stream))
 	return &copier{
 		source: source, topic: topicname.Of(stream.Name, t.Name, topicname.NewID(t.CreatedAt, t.Stream, t.ID)), epoch: epoch, now: now,
-		headersOnly: view.QueueSettings(source.Queue).DeadLetterHeadersOnly, mayHideKeys: t.Options.Configs.MayHideKeys(), hiding: fetch.KeyHidingOf(t), partitions: t.Partitions,
+		headersOnly: view.QueueSettings(source.Queue).DeadLetterHeadersOnly, mayHideKeys: t.Options.Configs.MayHideKeys(), partitions: t.Partitions,
 	}
 }
 
@@ -71,7 +70,7 @@ func (c *copier) addMessage(m galgo.Message, dead *queue.Run) {
 			r.Headers[i].Name = "__dlq.errors.deliver.at"
 		}
 	}
-	c.add(&r, dead, c.mayHideKeys && c.hiding.MayHide(r.Key, m.ID))
+	c.add(&r, dead, c.mayHideKeys && fetch.MayHideKey(r.Key, m.ID))
 }
 
 // add gives a record the headers of Kafka's dead letters.

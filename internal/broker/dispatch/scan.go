@@ -144,10 +144,6 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 		return
 	}
 	found := scanner{Scan: queue.Scan{From: r.status.Next, To: r.status.Next}, ordered: r.settings.Ordered, backlogMax: queue.End}
-	t, exists := r.fetcher.View().TopicOf(r.source.Partition)
-	if found.ordered && exists {
-		found.hiding = fetch.KeyHidingOf(t)
-	}
 	if r.isTight(stats) {
 		found.backlogMax = max(wanted, asked, lookaheadTight)
 	}
@@ -261,8 +257,6 @@ type scanner struct {
 	runsMax    int
 	backlogMax uint64 // messages
 
-	hiding fetch.KeyHiding
-
 	// Neighbours often have the same time of delivery.
 	lastHeader []byte
 	lastRun    queue.Run
@@ -281,7 +275,7 @@ func (s *scanner) addMessages(m *fetch.Messages) {
 				s.parsed.Read(headers)
 			}
 			key := s.hashOf(s.parsed.Key)
-			if s.ordered && s.hiding.MayHide(s.parsed.Key, it.Frame().ID()) {
+			if s.ordered && fetch.MayHideKey(s.parsed.Key, it.Frame().ID()) {
 				key = queue.AnyKey
 			}
 			s.add(b.BaseOffset()+uint64(it.Frame().OffsetDelta()), 1, key, s.header.In(headers))

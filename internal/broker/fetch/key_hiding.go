@@ -5,20 +5,11 @@ import (
 
 	"galgo"
 	"galgo/internal/message/record"
-	"galgo/internal/metadata"
 )
 
-// KeyHiding picks the messages of a topic that hide a key, provided that it has schema.TopicConfigs.MayHideKeys. That is asked
-// apart, because the topic may get it while its messages are read.
-type KeyHiding struct{ anyID bool }
-
-// KeyHidingOf returns the rule of a topic.
-func KeyHidingOf(t *metadata.Topic) KeyHiding { return KeyHiding{t.Options.LacksOriginalIDs()} }
-
-// MayHide reports whether the sender of a message may have chosen its partition by a key that is not stored.
-func (h KeyHiding) MayHide(key []byte, id galgo.MessageID) bool {
-	return key == nil && (h.anyID || record.MayHideKey(id))
-}
+// MayHideKey reports whether the sender of a message may have chosen its partition by a key that is not stored, provided that its
+// topic has schema.TopicConfigs.MayHideKeys. That is asked apart, because the topic may get it while its messages are read.
+func MayHideKey(key []byte, id galgo.MessageID) bool { return key == nil && record.MayHideKey(id) }
 
 const (
 	// HeaderCopiedFrom is on the copy of each dead letter, and has the partition of the original.

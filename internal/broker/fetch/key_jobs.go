@@ -31,8 +31,7 @@ type checkedRange struct {
 	hidden      offsetRange // encloses the messages that may hide a key, if their topic does
 	strays      offsetRange // likewise, those of them for which IsStrayCopy holds
 	early       offsetRange // likewise, those other than copies that were stored before movedAt
-	hiding      KeyHiding
-	movedAt     uint64 // see schema.TopicOptions.HiddenKeysMovedAt
+	movedAt     uint64      // see schema.TopicOptions.HiddenKeysMovedAt
 }
 
 type offsetRange struct{ from, below uint64 }
@@ -47,7 +46,7 @@ func (r *offsetRange) add(offset uint64) {
 func (r offsetRange) meets(from, below uint64) bool { return r.from < below && from < r.below }
 
 func (c *checkedRange) note(offset, storedAt uint64, id galgo.MessageID, r *record.Record, partitions uint32) {
-	if !c.hiding.MayHide(r.Key, id) {
+	if !MayHideKey(r.Key, id) {
 		return
 	}
 	c.hidden.add(offset)
@@ -77,9 +76,9 @@ func (f *Fetcher) FindMisplaced(ctx context.Context, t *metadata.Topic, hash gal
 	p, end := jobs.Partition, cmp.Or(jobs.Below, noEnd)
 	at := jobPlacement{placement{p.Group, p.PurgeGeneration, t.Partitions, hash}, jobs.Epoch}
 	checked := f.service.jobKeys.Get(at)
-	hiding, movedAt := KeyHidingOf(t), t.Options.HiddenKeysMovedAt()
-	if jobs.From < checked.from || jobs.From > checked.below || hiding != checked.hiding || movedAt != checked.movedAt {
-		checked = checkedRange{from: jobs.From, below: jobs.From, hiding: hiding, movedAt: movedAt}
+	movedAt := t.Options.HiddenKeysMovedAt()
+	if jobs.From < checked.from || jobs.From > checked.below || movedAt != checked.movedAt {
+		checked = checkedRange{from: jobs.From, below: jobs.From, movedAt: movedAt}
 	}
 	c := keyChecker{KeyCheck: KeyCheck{Partitions: t.Partitions, KeyHash: hash}, fetcher: f, topic: t, left: keyCheckBytes, jobs: &checked}
 	checked.below, found.Ended = c.read(ctx, p, checked.below, end, func([]byte, bool) {})

@@ -18,10 +18,13 @@ import (
 // So no default here, present or future, can shorten its retention.
 
 // NativeOptions are the options without a Kafka config that a galgo source lists among the configs, if a mirror asks.
-var NativeOptions = []string{galgo.OptionCompressionAlgorithm, galgo.OptionEnforceFsync, galgo.OptionKeyHash, galgo.OptionPartitionResizePolicy, galgo.OptionProtected, HiddenKeys}
+var NativeOptions = []string{galgo.OptionCompressionAlgorithm, galgo.OptionEnforceFsync, galgo.OptionKeyHash, galgo.OptionPartitionResizePolicy, galgo.OptionProtected, HiddenKeys, HiddenKeysMovedAt}
 
-// HiddenKeys is the name under which a source lists schema.TopicConfigs.MayHideKeys. One of 0.5.0 does not know that.
-const HiddenKeys = "hidden_keys"
+// The names under which a source lists schema.TopicConfigs.MayHideKeys and schema.TopicOptions.HiddenKeysMovedAt. One of 0.5.0 knows neither.
+const (
+	HiddenKeys        = "hidden_keys"
+	HiddenKeysMovedAt = "hidden_keys_moved_at"
+)
 
 // isAboutStorage reports whether a config belongs to this cluster, whose replicas and store are not those of the source.
 func isAboutStorage(name string) bool {
@@ -135,10 +138,22 @@ func (t *Translation) Follow(o schema.TopicOptions, partitions uint32) (_ schema
 		block = schema.AppendOption(block, galgo.OptionLocalRetention, galgo.StringValue(t.LocalRetention))
 	}
 	o, err = o.Edited(partitions, func(o schema.TopicOptions) (schema.TopicOptions, error) { return o.Update(block) })
-	if o.KeyHash == galgo.KeyHashIggy && t.Values[HiddenKeys] != "false" && t.Level.Has(schema.SettledKeys) {
-		o = o.CopyingHiddenKeys()
+	return t.followHiddenKeys(o), omitted, err
+}
+
+// followHiddenKeys gives a copy the notes of its source. The ids of the messages, which the copy keeps, say which of them hide a key.
+func (t *Translation) followHiddenKeys(o schema.TopicOptions) schema.TopicOptions {
+	said := t.Values[HiddenKeys]
+	mayHide := said == "true" || said == "" && o.KeyHash == galgo.KeyHashIggy
+	if !mayHide || !t.Level.Has(schema.SettledKeys) {
+		return o
 	}
-	return o, omitted, err
+	o = o.WithHiddenKeys()
+	movedAt, _ := strconv.ParseUint(t.Values[HiddenKeysMovedAt], 10, 64) // Without a number they have not moved.
+	if movedAt > o.HiddenKeysMovedAt() {
+		return o.MovingHiddenKeys(movedAt)
+	}
+	return o
 }
 
 func (t *Translation) getsLocalRetention() bool {

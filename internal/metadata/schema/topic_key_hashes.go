@@ -111,20 +111,6 @@ func (o TopicOptions) MovingHiddenKeys(at uint64) TopicOptions {
 	return o
 }
 
-// hiddenInCopy is the value of noteHiddenKeys in a mirror's copy.
-const hiddenInCopy = "copy"
-
-// CopyingHiddenKeys is WithHiddenKeys for a mirror, which stores all messages as Kafka's records.
-func (o TopicOptions) CopyingHiddenKeys() TopicOptions {
-	o.Configs = o.Configs.with(noteHiddenKeys, hiddenInCopy).withRoom()
-	return o
-}
-
-// LacksOriginalIDs reports whether a mirror has replaced the ids of messages that may hide a key, so that no id rules that out.
-func (o *TopicOptions) LacksOriginalIDs() bool {
-	return o.KeyHash == galgo.KeyHashIggy && o.Configs.Get(noteHiddenKeys) == hiddenInCopy
-}
-
 // WithUnknownSenders returns the options of a topic that has got messages before Level7, when nobody has noted hidden keys.
 // The topics that Iggy's SDKs create have their hash.
 func (o TopicOptions) WithUnknownSenders() TopicOptions {

@@ -46,6 +46,7 @@ func withNativeOptions(r *request, name string, configs []describedConfig, withN
 	put(galgo.OptionEnforceFsync, strconv.FormatBool(o.EnforceFsync))
 	if withNotes {
 		put(mirrors.HiddenKeys, strconv.FormatBool(o.WithUnknownSenders().Configs.MayHideKeys()))
+		put(mirrors.HiddenKeysMovedAt, strconv.FormatUint(o.HiddenKeysMovedAt(), 10))
 		put(galgo.OptionProtected, strconv.FormatBool(o.Configs.Protected()))
 	}
 	if o.FixedPartitions {

@@ -286,14 +286,12 @@ func TestAProducerStoresItsKeyForAnOrderedQueue(t *testing.T) {
 	k.is(string(k.stored()[0].Key), string(nthKey(0)))
 }
 
-func TestAStandbyKeepsTheOrderOfHiddenKeys(t *testing.T) {
-	t.Parallel()
-	k, ctx := newKeyedTopic(t), t.Context()
-	_, err := k.queue().Create(ctx, client.Beginning(), client.QueueOptions{Ordered: new(true)})
-	k.ok(err)
-	k.hideKeys()
-	standby := kafkatest.Start(t).Client()
-	_, err = standby.Admin().CreateMirror(ctx, client.MirrorRequest{
+// takenOver returns the topic at a standby that has copied it, and has been promoted.
+func (k keyedTopic) takenOver() keyedTopic {
+	t, ctx := k.t, k.t.Context()
+	copied := keyedAt(t, kafkatest.Start(t))
+	standby := copied.own
+	_, err := standby.Admin().CreateMirror(ctx, client.MirrorRequest{
 		Name: "m", Credentials: &client.MirrorCredentials{Username: "iggy", Password: "iggy"},
 		MirrorSettings: client.MirrorSettings{Brokers: []string{k.Node.Addr}, Security: client.MirrorSecurity{Mechanism: "PLAIN"}},
 	})
@@ -309,10 +307,39 @@ func TestAStandbyKeepsTheOrderOfHiddenKeys(t *testing.T) {
 		k.ok(err)
 		return p.Done
 	})
+	return copied
+}
 
+func TestAStandbyKeepsTheOrderOfHiddenKeys(t *testing.T) {
+	t.Parallel()
+	t.Run("a queue of the source", func(t *testing.T) {
+		k := newKeyedTopic(t)
+		_, err := k.queue().Create(t.Context(), client.Beginning(), client.QueueOptions{Ordered: new(true)})
+		k.ok(err)
+		k.hideKeys()
+		k.takenOver().runsOneJobInEachPartition()
+	})
+	t.Run("a queue after the takeover", func(t *testing.T) {
+		k := newKeyedTopic(t)
+		k.hideKeys()
+		copied := k.takenOver()
+		_, err := copied.queue().Create(t.Context(), client.Beginning(), client.QueueOptions{Ordered: new(true)})
+		k.ok(err)
+		copied.runsOneJobInEachPartition()
+	})
+	t.Run("a resize at the source", func(t *testing.T) {
+		k := newKeyedTopic(t)
+		k.hideKeys()
+		k.succeeds(growthOf("t", keyedPartitions+1))
+		k.takenOver().refusesHiddenKeysUpToATime()
+	})
+}
+
+func (k keyedTopic) runsOneJobInEachPartition() {
+	t, ctx := k.t, k.t.Context()
 	running := map[uint32]int{}
 	k.until("a job of each partition runs", func() bool {
-		got, err := standby.Queue("t", "work").Receive(ctx, client.ReceiveOptions{Max: keyedKeys, Lease: time.Hour})
+		got, err := k.queue().Receive(ctx, client.ReceiveOptions{Max: keyedKeys, Lease: time.Hour})
 		k.ok(err)
 		for _, job := range got {
 			running[job.Partition]++
