@@ -8,6 +8,7 @@ import (
 
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/mirror/compare"
 	"galgo/internal/mirror/source"
 	"galgo/internal/partition"
@@ -50,13 +51,18 @@ func (r *round) readGroups(ctx context.Context, l *link, q source.GroupQuery) (e
 	return err
 }
 
-func (r *round) readEnds(ctx context.Context, l *link) error {
+func (r *round) readEnds(ctx context.Context, c *topicCopier) error {
+	l := c.link
 	partitions := atSource(r.partitions)
 	ends, err := l.ends(ctx, partitions, r.op)
 	r.ungrouped = omissionsOfUngrouped(partitions, ends)
 	settled, ranges := namesOf(r.settled), 0
 	for i, e := range ends {
 		p := r.partitions[i]
+		if lacksKeyNotes(l.Backend.View(), p, e) { // An ordered queue could not tell the order of the records up to this end.
+			c.configsDue = time.Time{}
+			return errTopicsChanged
+		}
 		r.watermarks = append(r.watermarks, e.Value)
 		if _, found := slices.BinarySearch(settled, p.there.Topic); !found || !l.mirror.IsGalgo {
 			continue
@@ -71,6 +77,15 @@ func (r *round) readEnds(ctx context.Context, l *link) error {
 		r.ends = append(r.ends, end)
 	}
 	return err
+}
+
+// lacksKeyNotes reports whether the source knows more about hidden keys than a copy, whose configs are read only now and then.
+func lacksKeyNotes(view *metadata.View, p mirrored, e source.End) bool {
+	if !e.MayHideKeys || !view.Level().Has(schema.SettledKeys) {
+		return false
+	}
+	t, exists := view.TopicOf(p.here)
+	return exists && (!t.Options.Configs.MayHideKeys() || t.Options.HiddenKeysMovedAt() < e.KeysMovedAt)
 }
 
 // checkCleaned takes the point from a round that is reached, if the source may have compacted records of it before they were copied.

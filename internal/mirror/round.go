@@ -85,7 +85,7 @@ func readRound(ctx context.Context, c *topicCopier, final bool) (*round, error) 
 		return r, unread
 	}
 	r.partitions = partitionsOf(view, r.topics...)
-	if err := r.readEnds(ctx, c.link); err != nil {
+	if err := r.readEnds(ctx, c); err != nil {
 		return r, err
 	}
 	r.read = c.Clock.Now()

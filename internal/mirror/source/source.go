@@ -115,6 +115,10 @@ type End struct {
 	Cleaned   uint64 // the highest value if the source has not told it
 	Ungrouped uint32 // how many offsets consumers without a group have stored
 
+	// These are the notes of the topic; see gaps.KeysTag.
+	MayHideKeys bool
+	KeysMovedAt uint64
+
 	Known        bool // the rest is as of the op
 	Stable, Next uint64
 	Hidden       []Range

@@ -118,5 +118,9 @@ func addEnd(r *request, name partitionName, op uint64, to *kmsg.ListOffsetsRespo
 	to.UnknownTags.Set(gaps.Tag, end.Append(nil))
 	_, versions := r.conn.View().Registry().Counts()
 	gaps.Extras{Ungrouped: uint32(p.Ungrouped), HasSchema: versions > 0}.SetIn(&to.UnknownTags)
+	t, exists := r.conn.View().TopicOf(l.Partition()) // The note comes before the first such message, so it is read after the end.
+	if exists && t.Options.Configs.MayHideKeys() {
+		gaps.SetHiddenKeys(&to.UnknownTags, t.Options.HiddenKeysMovedAt())
+	}
 	return len(end.Hidden)
 }

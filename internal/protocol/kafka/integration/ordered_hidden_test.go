@@ -286,8 +286,8 @@ func TestAProducerStoresItsKeyForAnOrderedQueue(t *testing.T) {
 	k.is(string(k.stored()[0].Key), string(nthKey(0)))
 }
 
-// takenOver returns the topic at a standby that has copied it, and has been promoted.
-func (k keyedTopic) takenOver() keyedTopic {
+// takenOver returns the topic at a standby that has copied it, and has been promoted. Each change is made while the copy is complete.
+func (k keyedTopic) takenOver(changes ...func()) keyedTopic {
 	t, ctx := k.t, k.t.Context()
 	copied := keyedAt(t, kafkatest.Start(t))
 	standby := copied.own
@@ -296,12 +296,19 @@ func (k keyedTopic) takenOver() keyedTopic {
 		MirrorSettings: client.MirrorSettings{Brokers: []string{k.Node.Addr}, Security: client.MirrorSecurity{Mechanism: "PLAIN"}},
 	})
 	k.ok(err)
-	created := time.Now()
-	k.until("the copy is complete", func() bool {
-		m, err := standby.Admin().Mirror(ctx, "m")
-		k.ok(err)
-		return m.CompleteAt.After(created) && m.ConsistentAt.After(created)
-	})
+	awaitCopy := func() {
+		begun := time.Now()
+		k.until("the copy is complete", func() bool {
+			m, err := standby.Admin().Mirror(ctx, "m")
+			k.ok(err)
+			return m.CompleteAt.After(begun) && m.ConsistentAt.After(begun)
+		})
+	}
+	awaitCopy()
+	for _, change := range changes {
+		change()
+		awaitCopy()
+	}
 	k.until("the standby has taken over", func() bool {
 		p, err := standby.Admin().PromoteMirror(ctx, client.PromoteRequest{MirrorTopics: client.MirrorTopics{Name: "m"}, Lost: true})
 		k.ok(err)
@@ -321,17 +328,14 @@ func TestAStandbyKeepsTheOrderOfHiddenKeys(t *testing.T) {
 	})
 	t.Run("a queue after the takeover", func(t *testing.T) {
 		k := newKeyedTopic(t)
-		k.hideKeys()
-		copied := k.takenOver()
+		copied := k.takenOver(k.hideKeys)
 		_, err := copied.queue().Create(t.Context(), client.Beginning(), client.QueueOptions{Ordered: new(true)})
 		k.ok(err)
 		copied.runsOneJobInEachPartition()
 	})
 	t.Run("a resize at the source", func(t *testing.T) {
 		k := newKeyedTopic(t)
-		k.hideKeys()
-		k.succeeds(growthOf("t", keyedPartitions+1))
-		k.takenOver().refusesHiddenKeysUpToATime()
+		k.takenOver(k.hideKeys, func() { k.succeeds(growthOf("t", keyedPartitions+1)) }).refusesHiddenKeysUpToATime()
 	})
 }
 
