@@ -55,3 +55,17 @@ func (c *Client) FindTopicIn(ctx context.Context, stream, topic galgo.Identifier
 func (a Admin) HasReadDenials(ctx context.Context, stream, topic galgo.Identifier) (bool, error) {
 	return ask[bool](ctx, a.c, "ask for the denials of the topic", adminapi.HasReadDenials, adminapi.TopicOfStream{Stream: stream, Topic: topic})
 }
+
+// HiddenKeys reports whether a topic may have messages whose keys one of Iggy's SDKs has hashed and not sent. Those that it
+// has stored before movedAt, a time in µs, were placed for another number of partitions.
+func (a Admin) HiddenKeys(ctx context.Context, stream, topic galgo.Identifier) (possible bool, movedAt uint64, _ error) {
+	h, err := ask[adminapi.HiddenKeys](ctx, a.c, "ask for the hidden keys of the topic", adminapi.GetHiddenKeys, adminapi.TopicOfStream{Stream: stream, Topic: topic})
+	return h.Possible, h.MovedAt, err
+}
+
+// AdmitHiddenKeys prepares a topic for [Client.CopyMessages] of such messages, which are placed for a number of partitions, so that
+// its ordered queues keep their order. It fails with CodeKeyMisplaced if they cannot. It needs the permission to send.
+func (a Admin) AdmitHiddenKeys(ctx context.Context, stream, topic galgo.Identifier, partitions uint32) error {
+	r := adminapi.HiddenKeysAdmission{TopicOfStream: adminapi.TopicOfStream{Stream: stream, Topic: topic}, Partitions: partitions}
+	return tell(ctx, a.c, "prepare the topic for hidden keys", adminapi.AdmitHiddenKeys, r)
+}

@@ -232,6 +232,32 @@ func (c *Conn) NoteHiddenKeys(ctx context.Context, t *metadata.Topic) bool {
 	return proposed && exists && now.Options.Configs.MayHideKeys()
 }
 
+// AdmitHiddenKeys makes the checks and the notes of a send from one of Iggy's SDKs, which has placed its keys for a number of
+// partitions. It stores nothing.
+func (c *Conn) AdmitHiddenKeys(ctx context.Context, s *Session, stream, topic galgo.Identifier, partitions uint32) error {
+	first := galgo.ToPartition(0)
+	to, code := c.Destination(s, stream, topic, first)
+	if code != galgo.CodeOK {
+		return ErrorOf(code)
+	}
+	if partitions != to.topic.Partitions {
+		return galgo.Errorf(galgo.CodeKeyMisplaced, "the hidden keys are placed for %d partitions, and the topic has %d now; use a topic that has as many", partitions, to.topic.Partitions)
+	}
+	place, code := to.Choose(first)
+	if code != galgo.CodeOK {
+		return ErrorOf(code)
+	}
+	keyless, err := batch.Append(nil, make([]galgo.Message, 1))
+	if err != nil {
+		return err
+	}
+	_, code = c.findMisplaced(ctx, s, &Batch{To: place, Records: keyless, Keys: KeysMayBeHidden})
+	if code == galgo.CodeKeyMisplaced {
+		return galgo.Errorf(code, "hidden keys have the hash iggy, and the topic has an ordered queue and another hash; let that queue finish, and run galgo topic update TOPIC --key-hash iggy")
+	}
+	return ErrorOf(code)
+}
+
 func (c *Conn) proposeSettlement(ctx context.Context, k metadata.KeySettlement) bool {
 	reply, ok := c.propose(ctx, metadata.Request{Operation: schema.OperationSettleKeys, Body: k.Encode()}, nil)
 	return ok && reply.Outcome == metadata.OutcomeReply && c.Reach(ctx, reply.Op)

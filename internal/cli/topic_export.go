@@ -73,6 +73,9 @@ func (f *exportFlags) run(ctx context.Context, e *env, args []string) error {
 			x.meaning = newTopicMeaning(x.topic, ref.Name, newClusterDecoder(e))
 			x.plan.exportedProtection, err = x.meaning.protection(ctx)
 		}
+		if err == nil {
+			err = x.planHiddenKeys(ctx, ref.KeyHash)
+		}
 		switch {
 		case err != nil:
 		case file == "" && isTerminal(e.program.Stdout):

@@ -33,6 +33,8 @@ type exportPlan struct {
 	CreatedAt  string        `json:"created_at"` // distinguishes the topic from a recreated one
 	Partitions []offsetRange `json:"partitions"` // by id
 	exportedProtection
+	// MovedBelow has, for each partition, the offset below which hidden keys were placed for another number of partitions. It may be empty.
+	MovedBelow []uint64 `json:"hidden_keys_moved_below,omitempty"`
 }
 
 // offsetRange is the offsets [First, End) of a partition.

@@ -148,6 +148,9 @@ func (m *importer) checkMarker(ctx context.Context) func(exportMarker) error {
 		switch {
 		case marker.Begin != nil:
 			m.isExport = true
+			if marker.Begin.HiddenKeys && !slices.Contains(m.without, withoutOrder) {
+				m.hiding = marker.Begin
+			}
 			return m.checkProtection(ctx, marker.Begin.exportedProtection)
 		case marker.Schema != nil && !slices.Contains(m.without, client.MirrorSchemas):
 			return m.checkSchema(ctx, marker.Schema)

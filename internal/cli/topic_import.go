@@ -41,7 +41,8 @@ With --by-key the key chooses the partition instead, as in galgo produce.
 A FILE is checked before anything is sent.
 The topic must exist, and be empty unless --append is given. It must have the
 schemas, the denials and the protection that an export names, and must decode a
-line with the member decoded to the same value.
+line with the member decoded to the same value. Keys that an SDK of Iggy has
+hashed and not sent must fit its partitions.
 
 After any interruption, run it again with --resume and the same input. It reads
 what the topic has, and sends the rest.`,
@@ -54,7 +55,7 @@ what the topic has, and sends the rest.`,
 			fs.UintSliceVar(&f.from, "from-offsets", nil, "with --resume: where an import with --append began in each partition, as it has printed")
 			fs.Int64Var(&f.partition, "partition", -1, "send all messages to this partition")
 			fs.BoolVar(&f.byKey, "by-key", false, "send each message to the partition of its key, by the topic's key hash")
-			fs.StringSliceVar(&f.without, "without", nil, "what the topic may lack of the exported one: schemas, denials or protected, separated by commas")
+			fs.StringSliceVar(&f.without, "without", nil, "what the topic may lack of the exported one: schemas, denials, protected or order, separated by commas")
 			fs.Var(&f.encoding, "encoding", input.EncodingUsage)
 		},
 		run: f.run,
@@ -67,8 +68,8 @@ func (f *importFlags) run(ctx context.Context, e *env, args []string) error {
 		return usagef("--resume with --append needs the --from-offsets that the first run has printed: they are the only record of where that run began")
 	case f.from != nil && !f.resume:
 		return usagef("--from-offsets needs --resume")
-	case slices.ContainsFunc(f.without, func(part string) bool { return !slices.Contains(adminapi.MirrorParts, part) }):
-		return usagef("--without %s: want schemas, denials or protected", strings.Join(f.without, ","))
+	case slices.ContainsFunc(f.without, func(part string) bool { return part != withoutOrder && !slices.Contains(adminapi.MirrorParts, part) }):
+		return usagef("--without %s: want schemas, denials, protected or order", strings.Join(f.without, ","))
 	case f.byKey && f.partition >= 0:
 		return usagef("--by-key and --partition exclude each other")
 	case f.partition < -1 || f.partition > 1<<32-1:
@@ -109,6 +110,7 @@ type importer struct {
 	ignored    map[payload.Ref]bool  // ids by which the source has not decoded, and which mean something else here
 	announced  []*messageline.Schema // those that must decode the next message
 	isExport   bool                  // the input has markers, and so says what its schemas mean if it can
+	hiding     *exportPlan           // of an export whose hidden keys must keep their order, or nil
 	merged     mergedKeys            // only with --by-key, for a compacted topic
 }
 
@@ -287,7 +289,7 @@ func (m *importer) partitionOf(ctx context.Context, message inputMessage) (*impo
 	if id >= n {
 		return nil, fmt.Errorf("line %d: %w; galgo partition create adds partitions, --by-key places messages by their keys, and --partition sends all messages to one partition", message.number, m.topic.withPartition(id).noPartition(n))
 	}
-	return &m.partitions[id], nil
+	return &m.partitions[id], m.checkHiddenKey(&message, id)
 }
 
 func (m *importer) add(ctx context.Context, p *importedPartition, message inputMessage) error {
@@ -307,6 +309,9 @@ func (m *importer) add(ctx context.Context, p *importedPartition, message inputM
 		}
 	}
 	p.hold(message)
+	if m.mayHideKey(&message) {
+		p.hashedFor = uint32(len(m.partitions))
+	}
 	m.held += sizeInBatch(message.Message)
 	return nil
 }

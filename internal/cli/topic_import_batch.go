@@ -22,6 +22,7 @@ type importedPartition struct {
 	first            inputMessage // of the batch
 	bytes            int
 	earliest, latest uint64 // origin times
+	hashedFor        uint32 // the topic's number of partitions if the batch may hide a key, or else 0
 }
 
 // complete fills in the id and the origin timestamp of a message if its input line has none.
@@ -54,6 +55,10 @@ func (p *importedPartition) send(ctx context.Context, done *progressLines) error
 	if len(p.batch) == 0 {
 		return nil
 	}
+	err := p.admitHiddenKeys(ctx)
+	if err != nil {
+		return err
+	}
 	placement, err := p.client.CopyMessages(ctx, p.stream, p.topic, p.partition, p.batch)
 	if err != nil {
 		return fmt.Errorf("messages from line %d on: %w", p.first.number, explainLargeBatch(err, p.bytes))
@@ -63,7 +68,7 @@ func (p *importedPartition) send(ctx context.Context, done *progressLines) error
 		return err
 	}
 	p.next, p.begun = placement.BaseOffset+uint64(len(p.batch)), true
-	p.batch, p.first, p.bytes = nil, inputMessage{}, 0
+	p.batch, p.first, p.bytes, p.hashedFor = nil, inputMessage{}, 0, 0
 	return nil
 }
 

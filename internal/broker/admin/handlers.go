@@ -60,6 +60,8 @@ var handlers = []Handler{
 	withoutResult(adminapi.CommitStart, Caller.commitStart),
 	withCode(adminapi.ListKeepingUnread, Caller.listKeepingUnread),
 	withCode(adminapi.HasReadDenials, Caller.hasReadDenials),
+	withResult(adminapi.GetHiddenKeys, Caller.getHiddenKeys),
+	withoutResult(adminapi.AdmitHiddenKeys, Caller.admitHiddenKeys),
 
 	withCode(adminapi.ListTransactions, Caller.ListTransactions),
 	withoutResult(adminapi.AbortTransaction, Caller.abortTransaction),

@@ -12,6 +12,8 @@ type Protection struct {
 	// Denied has the principals that are denied reads, with a host if only there. DeniedHidden means that there may be some, but the user may not list ACLs.
 	Denied       []string `json:"denied_readers,omitempty"`
 	DeniedHidden bool     `json:"denied_readers_hidden,omitempty"`
+	// HiddenKeys means that Iggy's SDKs may have hashed keys for the topic and not sent them.
+	HiddenKeys bool `json:"hidden_keys,omitempty"`
 }
 
 // Schema is the marker of an export that says what an id or a GUID in the keys or the values means. One that the user may not read has

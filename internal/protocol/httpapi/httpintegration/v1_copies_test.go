@@ -82,6 +82,7 @@ func TestASendTakesNoExportThatDependsOnItsTopic(t *testing.T) {
 		"schemas":   `{"galgo_export_schema":{"id":1}}`,
 		"denials":   `{"galgo_export":{"denied_readers":["User:eve"]}}`,
 		"protected": `{"galgo_export":{"protected":true}}`,
+		"order":     `{"galgo_export":{"hidden_keys":true}}`,
 	} {
 		body, kind := marker+"\n"+`{"offset":0,"text":"v"}`, "Content-Type: application/x-ndjson"
 		n.Do("POST "+topic+"/messages", body, kind).Want(409, "galgo topic import", "without="+needs)

@@ -30,8 +30,10 @@ func (r *request) without() []string {
 		return nil
 	}
 	names := strings.Split(text, ",")
-	if slices.ContainsFunc(names, func(name string) bool { return name != withoutSchemas && name != "denials" && name != "protected" }) {
-		r.refuse(withoutName, "%s is %.60q, want schemas, denials or protected, separated by commas", withoutName, text)
+	if slices.ContainsFunc(names, func(name string) bool {
+		return name != withoutSchemas && name != "denials" && name != "protected" && name != "order"
+	}) {
+		r.refuse(withoutName, "%s is %.60q, want schemas, denials, protected or order, separated by commas", withoutName, text)
 	}
 	return names
 }
@@ -61,6 +63,8 @@ func (s *sending) checkMarker(l *messageline.Line) error {
 		needs = "denials"
 	case begin.Protected && !slices.Contains(s.without, "protected"):
 		needs = "protected"
+	case begin.HiddenKeys && !slices.Contains(s.without, "order"):
+		needs = "order"
 	default:
 		return nil
 	}
