@@ -48,7 +48,7 @@ func (m *importer) checkHiddenKey(message *inputMessage, partition uint32) error
 	has, exported, moved := uint32(len(m.partitions)), uint32(len(m.hiding.Partitions)), m.hiding.MovedBelow
 	switch hashedFor, isCopy := m.deadLetterHashedFor(message); {
 	case isCopy && hashedFor%has != 0:
-		return fmt.Errorf("line %d: %s, and this dead letter was placed for %d partitions; import into a topic with as many, or, %s", message.number, hides, hashedFor, hintNoOrder)
+		return fmt.Errorf("line %d: %s, and this dead letter was placed for %d partitions; import with --by-key into a topic with one partition, or, %s", message.number, hides, hashedFor, hintNoOrder)
 	case !isCopy && int(message.Partition) < len(moved) && message.Offset < moved[message.Partition]:
 		return fmt.Errorf("line %d: %s, and the exported topic has got another number of partitions since, so that key may be in two of them; %s", message.number, hides, hintNoOrder)
 	case exported%has != 0 || partition != message.Partition%has:

@@ -8,8 +8,8 @@ import (
 
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/mirror/compare"
+	"galgo/internal/mirror/importer"
 	"galgo/internal/mirror/source"
 	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
@@ -59,7 +59,7 @@ func (r *round) readEnds(ctx context.Context, c *topicCopier) error {
 	settled, ranges := namesOf(r.settled), 0
 	for i, e := range ends {
 		p := r.partitions[i]
-		if lacksKeyNotes(l.Backend.View(), p, e) { // An ordered queue could not tell the order of the records up to this end.
+		if importer.LacksKeyNotes(l.Backend.View(), p.here.Group, e.Keys) { // Records wait for them.
 			c.configsDue = time.Time{}
 			return errTopicsChanged
 		}
@@ -77,15 +77,6 @@ func (r *round) readEnds(ctx context.Context, c *topicCopier) error {
 		r.ends = append(r.ends, end)
 	}
 	return err
-}
-
-// lacksKeyNotes reports whether the source knows more about hidden keys than a copy, whose configs are read only now and then.
-func lacksKeyNotes(view *metadata.View, p mirrored, e source.End) bool {
-	if !e.MayHideKeys || !view.Level().Has(schema.SettledKeys) {
-		return false
-	}
-	t, exists := view.TopicOf(p.here)
-	return exists && (!t.Options.Configs.MayHideKeys() || t.Options.HiddenKeysMovedAt() < e.KeysMovedAt)
 }
 
 // checkCleaned takes the point from a round that is reached, if the source may have compacted records of it before they were copied.

@@ -191,6 +191,9 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 	if err := f.limiter.Wait(ctx, len(got.Records)); err != nil {
 		return err
 	}
+	if LacksKeyNotes(f.o.View(), c.group, got.Keys) {
+		return errors.New("records of Iggy's SDKs wait until the configs of their topic are copied")
+	}
 	wasEmpty := !c.hasBegun() || c.Next == c.Source.Start
 	for f.copier.Reset(got.Records, got.Aborted, f.targetOf(c)); c.valid.Load(); {
 		run, err := f.copier.Next()

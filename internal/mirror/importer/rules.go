@@ -6,6 +6,8 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/mirror/source"
 )
 
 // topicRules is what the partitions of a topic need from the metadata.
@@ -20,6 +22,20 @@ func rulesOf(mirrored *mirrors.Topic, t *metadata.Topic) *topicRules {
 		r.tombstoneRetention = compaction.TombstoneRetention
 	}
 	return r
+}
+
+// LacksKeyNotes reports whether the source knows more about hidden keys than the topic of a copy, whose configs are read only now
+// and then. An ordered queue could then not tell the order of the records.
+func LacksKeyNotes(view *metadata.View, group uint64, there source.KeyNotes) bool {
+	if !there.MayHide || !view.Level().Has(schema.SettledKeys) {
+		return false
+	}
+	p, exists := view.PartitionOf(group)
+	if !exists {
+		return false
+	}
+	t, exists := view.TopicOf(p)
+	return exists && (!t.Options.Configs.MayHideKeys() || t.Options.HiddenKeysMovedAt() < there.MovedAt)
 }
 
 // IsRepartitionTopic recognises the topics from which Kafka Streams deletes what it has processed, every 30 s. They have no

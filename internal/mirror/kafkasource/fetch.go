@@ -155,6 +155,7 @@ func (p *part) take(a *kmsg.FetchResponseTopicPartition) (err error) {
 		return errLeaderChanged
 	}
 	p.fetched = source.Fetched{First: uint64(a.LogStartOffset), Stable: uint64(a.LastStableOffset), Epoch: source.NoEpoch, Records: a.RecordBatches}
+	p.fetched.Keys.MayHide, p.fetched.Keys.MovedAt = gaps.HiddenKeysIn(&a.UnknownTags)
 	if p.LeaderEpoch < 0 {
 		if p.fetched.Epoch, err = p.compareGaps(&a.UnknownTags); err != nil {
 			return err

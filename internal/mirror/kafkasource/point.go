@@ -69,7 +69,7 @@ func (c *cluster) Ends(ctx context.Context, of []source.Partition, op uint64) ([
 			Offset: source.Offset{Value: p.value, Err: p.err}, Gap: source.Range{From: e.Gap.From, To: e.Gap.To}, GapBefore: e.Gap.Previous,
 			Cleaned: e.Cleaned, Known: e.Known, Stable: e.Stable, Next: e.Next, Hidden: e.Hidden, Ungrouped: extras.Ungrouped,
 		}
-		ends[i].MayHideKeys, ends[i].KeysMovedAt = gaps.HiddenKeysIn(&p.tags)
+		ends[i].Keys.MayHide, ends[i].Keys.MovedAt = gaps.HiddenKeysIn(&p.tags)
 	}
 	return ends, err
 }

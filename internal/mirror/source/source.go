@@ -114,14 +114,17 @@ type End struct {
 	GapBefore uint64
 	Cleaned   uint64 // the highest value if the source has not told it
 	Ungrouped uint32 // how many offsets consumers without a group have stored
-
-	// These are the notes of the topic; see gaps.KeysTag.
-	MayHideKeys bool
-	KeysMovedAt uint64
+	Keys      KeyNotes
 
 	Known        bool // the rest is as of the op
 	Stable, Next uint64
 	Hidden       []Range
+}
+
+// KeyNotes is what a topic of the source has noted about hidden keys; see gaps.KeysTag.
+type KeyNotes struct {
+	MayHide bool
+	MovedAt uint64
 }
 
 // GroupQuery selects what Cluster.Groups returns.
@@ -261,6 +264,7 @@ type Fetched struct {
 	Epoch   int64
 	Records []byte // record batches; the first may begin below the position, and the last may be cut off
 	Aborted []Aborted
+	Keys    KeyNotes
 }
 
 // Aborted is an aborted transaction with records in a response.

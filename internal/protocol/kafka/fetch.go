@@ -438,6 +438,7 @@ func (f *fetching) appendPartition(response *kmsg.FetchResponse, p *fetched, fle
 	a.PreferredReadReplica, p.reported = p.nearer, p.has
 	if p.gaps != nil {
 		a.UnknownTags.Set(gaps.Tag, p.gaps.Append(nil))
+		addKeyNotes(f.conn.View(), p.log.Partition(), &a.UnknownTags)
 	}
 	if len(p.shared) > 0 {
 		a.RecordBatches = f.shared.add(f.bytes[:p.to], p.from, p.shared, flexible)

@@ -118,9 +118,14 @@ func addEnd(r *request, name partitionName, op uint64, to *kmsg.ListOffsetsRespo
 	to.UnknownTags.Set(gaps.Tag, end.Append(nil))
 	_, versions := r.conn.View().Registry().Counts()
 	gaps.Extras{Ungrouped: uint32(p.Ungrouped), HasSchema: versions > 0}.SetIn(&to.UnknownTags)
-	t, exists := r.conn.View().TopicOf(l.Partition()) // The note comes before the first such message, so it is read after the end.
-	if exists && t.Options.Configs.MayHideKeys() {
-		gaps.SetHiddenKeys(&to.UnknownTags, t.Options.HiddenKeysMovedAt())
-	}
+	addKeyNotes(r.conn.View(), l.Partition(), &to.UnknownTags)
 	return len(end.Hidden)
+}
+
+// addKeyNotes follows the read of a partition's records or end, because a topic gets the notes before the messages that need them.
+func addKeyNotes(view *metadata.View, p *metadata.Partition, to *kmsg.Tags) {
+	t, exists := view.TopicOf(p)
+	if exists && t.Options.Configs.MayHideKeys() {
+		gaps.SetHiddenKeys(to, t.Options.HiddenKeysMovedAt())
+	}
 }

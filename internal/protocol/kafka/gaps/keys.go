@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// KeysTag is on a partition with an End, if its topic may hide keys. It has the time in µs at which those have last moved, or 0,
+// KeysTag is on a partition with a Field or an End, if its topic may hide keys. It has the time in µs at which those have last moved, or 0,
 // as a big-endian u64.
 const KeysTag uint32 = 0x6b657973 // "keys"
 

@@ -288,6 +288,16 @@ func TestAProducerStoresItsKeyForAnOrderedQueue(t *testing.T) {
 
 // takenOver returns the topic at a standby that has copied it, and has been promoted. Each change is made while the copy is complete.
 func (k keyedTopic) takenOver(changes ...func()) keyedTopic {
+	copied := k.standby(changes...)
+	k.until("the standby has taken over", func() bool {
+		p, err := copied.own.Admin().PromoteMirror(k.t.Context(), client.PromoteRequest{MirrorTopics: client.MirrorTopics{Name: "m"}, Lost: true})
+		k.ok(err)
+		return p.Done
+	})
+	return copied
+}
+
+func (k keyedTopic) standby(changes ...func()) keyedTopic {
 	t, ctx := k.t, k.t.Context()
 	copied := keyedAt(t, kafkatest.Start(t))
 	standby := copied.own
@@ -309,11 +319,6 @@ func (k keyedTopic) takenOver(changes ...func()) keyedTopic {
 		change()
 		awaitCopy()
 	}
-	k.until("the standby has taken over", func() bool {
-		p, err := standby.Admin().PromoteMirror(ctx, client.PromoteRequest{MirrorTopics: client.MirrorTopics{Name: "m"}, Lost: true})
-		k.ok(err)
-		return p.Done
-	})
 	return copied
 }
 
@@ -332,6 +337,19 @@ func TestAStandbyKeepsTheOrderOfHiddenKeys(t *testing.T) {
 		_, err := copied.queue().Create(t.Context(), client.Beginning(), client.QueueOptions{Ordered: new(true)})
 		k.ok(err)
 		copied.runsOneJobInEachPartition()
+	})
+	t.Run("records beyond the point", func(t *testing.T) {
+		k := newKeyedTopic(t)
+		copied := k.standby()
+		k.hideKeys()
+		k.until("a record is copied", func() bool {
+			topic, err := copied.own.Topic(t.Context(), kafkaStream, topicT)
+			k.ok(err)
+			return topic.MessagesCount > 0
+		})
+		noted, _, err := copied.own.Admin().HiddenKeys(t.Context(), kafkaStream, topicT)
+		k.ok(err)
+		k.is(fmt.Sprint(noted), "true")
 	})
 	t.Run("a resize at the source", func(t *testing.T) {
 		k := newKeyedTopic(t)
