@@ -22,7 +22,8 @@ func TestARawReadAsksForNothingThatNeedsAQuorum(t *testing.T) {
 	s.Script(wire.CommandPollMessages, clienttest.OK(body))
 	find := wire.Command(adminapi.FindRecordSchema.Command)
 	s.Script(find, clienttest.OK([]byte(`{"result":{"last_id":1,"expected":true}}`)))
-	if line := must(t, environ, "message poll orders events 1 --first -o json").stdout; !strings.Contains(line, `"schema_sum":"unknown"`) {
+	line := must(t, environ, "message poll orders events 1 --first -o json").stdout
+	if !strings.Contains(line, `"schema_sum":"unknown"`) {
 		t.Errorf("got %s, want an unknown sum", line)
 	}
 	for _, r := range s.Requests(find) {

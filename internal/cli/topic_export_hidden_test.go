@@ -62,7 +62,8 @@ func TestImportRefusesHiddenKeysThatWouldLoseTheirOrder(t *testing.T) {
 	x.must("queue create s.to q --ordered")
 	x.must("topic update s.to --key-hash librdkafka")
 	x.pipe(whole, "topic import s to", ExitError, "--key-hash iggy")
-	if got := x.messages("to"); len(got) > 0 {
+	got := x.messages("to")
+	if len(got) > 0 {
 		t.Errorf("refused imports have left %q", got)
 	}
 
@@ -87,7 +88,8 @@ func TestAClusterAtLevel6ImportsHiddenKeys(t *testing.T) {
 	t.Parallel()
 	from, to := newCopying(t), copyingAt(t, galgotest.StartWith(t, "cluster.level_max=6").Addr())
 	to.pipe(from.hide(2), "topic import s to", ExitOK, "")
-	if got := to.messages("to"); len(got) != 6 {
+	got := to.messages("to")
+	if len(got) != 6 {
 		t.Errorf("the copy has %q", got)
 	}
 }

@@ -140,7 +140,8 @@ func TestALaterSchemaDoesNotGetTheIDOfAStoredMessage(t *testing.T) {
 			t.Parallel()
 			x := newCopying(t)
 			x.pipe(`{"partition":1,"text":"plain"}`+"\n"+line, "topic import s to --without schemas", ExitOK, "")
-			if id := x.register("s.to-value", staffSchema).ID; id < 1_000_000 {
+			id := x.register("s.to-value", staffSchema).ID
+			if id < 1_000_000 {
 				t.Fatalf("the schema has the id %d, want one far from the stored 1", id)
 			}
 			if name != "key" {
@@ -166,13 +167,15 @@ func TestIDsStayLowUnlessATopicMayHaveThem(t *testing.T) {
 	x.fill(0, galgo.Message{Payload: []byte("plain")}, galgo.Message{Payload: []byte{0, 1, 2, 3, 4, 5}})
 	first := x.register("s.from-value", `"int"`)
 	x.pipe("5", "produce s.from", ExitOK, "")
-	if second := x.register("s.from-value", `"long"`); first.ID != 1 || second.ID != 2 {
+	second := x.register("s.from-value", `"long"`)
+	if first.ID != 1 || second.ID != 2 {
 		t.Fatalf("the ids are %d and %d, want 1 and 2", first.ID, second.ID)
 	}
 	for range 33 { // more than a registration reads
 		x.fill(1, galgo.Message{Payload: make([]byte, 512<<10)})
 	}
-	if id := x.register("s.from-value", `"double"`).ID; id < 1_000_000 {
+	id := x.register("s.from-value", `"double"`).ID
+	if id < 1_000_000 {
 		t.Fatalf("the id is %d, which the unread messages may have", id)
 	}
 }

@@ -42,7 +42,8 @@ func TestAnOrderedQueueBeginsOnlyWithTheBacklogThatWasChecked(t *testing.T) {
 	create("at its fence", queues.Backlog{Partitions: 2, Fences: 2, Hashes: kafka}, true)
 	create("with another hash", queues.Backlog{Partitions: 2, Fences: 2, Hashes: iggy}, false)
 	create("where keys are checked", queues.Backlog{Partitions: 2, Fences: 2, Hashes: kafka | iggy}, true)
-	if hashes, _ := topic().Options.SettledHashes(); hashes != kafka || topic().isClosed() {
+	hashes, _ := topic().Options.SettledHashes()
+	if hashes != kafka || topic().isClosed() {
 		t.Errorf("the topic ends with the hashes %03b and %+v", hashes, topic().Options.KeyMoves())
 	}
 }

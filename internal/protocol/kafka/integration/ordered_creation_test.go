@@ -61,7 +61,8 @@ func raceJobsWithCreation(changer, sender *crew, round int) {
 	openTopic(changer, sender, topic)
 	sent := 0
 	err := whileCreating(changer, topic, []client.Position{client.Beginning(), client.End()}[round%2], func() {
-		if sent++; sent <= round { // The rounds let the creation get differently far.
+		sent++
+		if sent <= round { // The rounds let the creation get differently far.
 			sender.conn.Ask(new(kmsg.ApiVersionsRequest))
 			return
 		}
@@ -73,7 +74,8 @@ func raceJobsWithCreation(changer, sender *crew, round int) {
 			response()
 		}
 	})
-	if code, _ := galgo.CodeOf(err); code == galgo.CodeInvalidOffset {
+	code, _ := galgo.CodeOf(err)
+	if code == galgo.CodeInvalidOffset {
 		return
 	}
 	changer.ok(err)
@@ -114,7 +116,8 @@ func TestANewQueueCostsWellPlacedProducersNoJob(t *testing.T) {
 				}
 				for i, response := range responses {
 					got, p := producedIn(response()), galgo.KeyHashLibrdkafka.Partition(nthKey(i), keyedPartitions)
-					if ends[p]++; got.ErrorCode != 0 || got.BaseOffset != ends[p] {
+					ends[p]++
+					if got.ErrorCode != 0 || got.BaseOffset != ends[p] {
 						sender.t.Fatalf("job %d of partition %d gets offset %d and code %d", ends[p], p, got.BaseOffset, got.ErrorCode)
 					}
 				}
