@@ -23,8 +23,11 @@ func TestEveryAdminCallChecksItsPermission(t *testing.T) {
 			continue
 		}
 		request := h.NewRequest()
-		if e, ok := request.(*adminapi.Enforcement); ok {
-			e.Enforced = new(true)
+		switch r := request.(type) {
+		case *adminapi.Enforcement:
+			r.Enforced = new(true)
+		case *adminapi.HiddenKeysAdmission:
+			r.Stream, r.Topic, r.Partitions = galgo.NamedID("s"), galgo.NamedID("t"), 1
 		}
 		reads := call.Needs == permission.ReadServers || call.Needs == permission.ReadUsers
 		for who, refused := range map[*authn.Identity]bool{&app: true, &observer: !reads} {

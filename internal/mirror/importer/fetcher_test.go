@@ -189,7 +189,7 @@ func nothingLacks(context.Context) error { return nil }
 func TestRecordsWaitForTheirPrerequisitesAndABacklogWaitsOnce(t *testing.T) {
 	looks, lacking := 0, errors.New("the registry is down")
 	f := fetcher{Importer: New(Options{
-		Mirror: new(mirrors.Mirror), Clock: clock.System{}, Local: holdingEngine{}, Random: func() uint64 { return 1 }, Count: func(int) {}, BatchMax: 1 << 20,
+		Mirror: new(mirrors.Mirror), View: func() *metadata.View { return nil }, Clock: clock.System{}, Local: holdingEngine{}, Random: func() uint64 { return 1 }, Count: func(int) {}, BatchMax: 1 << 20,
 		AwaitPrerequisites: func(context.Context) error { looks++; return lacking },
 	})}
 	var c partitionCopy
