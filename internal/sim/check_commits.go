@@ -28,10 +28,13 @@ type kafkaLedger struct {
 	at     []commits         // by op
 	bodies map[uint64][]byte // by op
 	logged map[loggedCommit]bool
+	// duringRestore has the commits whose offsets were chosen before the restored ones were known. Kafka's protocol refuses those, but
+	// here they test the refusal of the state machine. One that arrives after the restore may be below the restored offset.
+	duringRestore map[loggedCommit]bool
 }
 
 func newKafkaLedger() kafkaLedger {
-	return kafkaLedger{at: []commits{nil}, bodies: map[uint64][]byte{}, logged: map[loggedCommit]bool{}}
+	return kafkaLedger{at: []commits{nil}, bodies: map[uint64][]byte{}, logged: map[loggedCommit]bool{}, duringRestore: map[loggedCommit]bool{}}
 }
 
 func commitsIn(v *metadata.View) commits {
@@ -165,7 +168,7 @@ func (l *kafkaLedger) written(m *model, w *metadata.GroupWrite, before *metadata
 		case isKafkaGroup(w.Name):
 			m.w.rebalances.checkStored(l.now[key], c.CommittedOffset)
 			l.now[key] = c.CommittedOffset
-		case c.Next < l.now[key].Next && !isNative(w.Name):
+		case c.Next < l.now[key].Next && !isNative(w.Name) && !l.duringRestore[loggedCommit{w.Name, c}]:
 			m.w.fail("kafka groups", "the offset of %v goes back from %d to %d", key, l.now[key].Next, c.Next)
 		default:
 			m.w.cover.KafkaCommits++

@@ -130,7 +130,7 @@ func commitInManyGroups(n *node, by schema.Actor) {
 			var sent sentCommits
 			_, refusal, _ := groups.Do(context.Background(), n.coordinator, name, func(h *groups.Host[*singleMember], respond func(struct{})) {
 				for p := range h.View().AllPartitions() {
-					sent.add(h, by, p, metadata.CommitIn(p, h.Group().advance(p, 1), 0, name))
+					sent.add(n.w, h, by, p, metadata.CommitIn(p, h.Group().advance(p, 1), 0, name))
 					break
 				}
 				respond(struct{}{})
@@ -172,11 +172,14 @@ func (m *singleMember) advance(p *metadata.Partition, by int64) int64 {
 func (c *client) commit(h *groups.Host[*singleMember], p *metadata.Partition, sent *sentCommits) {
 	commit := metadata.CommitIn(p, h.Group().advance(p, c.rng.Int64N(100)), int32(c.index), c.String())
 	commit.Forget = oneIn(c.rng, 20)
-	sent.add(h, c.actor, p, commit)
+	sent.add(c.w, h, c.actor, p, commit)
 }
 
-func (sent *sentCommits) add(h *groups.Host[*singleMember], by schema.Actor, p *metadata.Partition, commit metadata.Commit) {
+func (sent *sentCommits) add(w *world, h *groups.Host[*singleMember], by schema.Actor, p *metadata.Partition, commit metadata.Commit) {
 	t, _ := h.View().TopicOf(p)
+	if h.View().IsRestoringGroup(p.Group) {
+		w.model.kafka.duringRestore[loggedCommit{h.Name(), commit}] = true
+	}
 	h.BeginCommits(by, "")
 	accepted := h.Commit(t, commit, groups.ReportFunc(func(result metadata.CommitResult) {
 		sent.pending--
