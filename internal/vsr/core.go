@@ -609,6 +609,14 @@ func (c *Core) HeadIdentity() Identity { return c.log.headIdentity }
 // CommitMin returns the last op that the host has applied.
 func (c *Core) CommitMin() Op { return c.log.base }
 
+// UnappliedBytes returns the size of the ops above CommitMin. It looks at each of them.
+func (c *Core) UnappliedBytes() (bytes int64) {
+	for i := range c.log.entries {
+		bytes += int64(c.log.entries[i].header.Size)
+	}
+	return bytes
+}
+
 // CommitMax returns the last op that is known to be committed.
 func (c *Core) CommitMax() Op { return c.commitMax }
 

@@ -276,6 +276,7 @@ func (d *Shard) Tick() {
 	if !d.cfg.InCluster() {
 		return
 	}
+	d.memory.reportUnwritten(d.cfg.Space)
 	d.peers.tick()
 	d.repairer.tick()
 	d.fetcher.tick()

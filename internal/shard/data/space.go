@@ -42,7 +42,8 @@ func (c *Config) peersAreFuller(g *dataGroup) bool {
 // admits no more, and this replica must take the last ones, because the ops that free space follow them. But it may be any
 // distance behind, so it takes committed ones only while they leave room for a checkpoint. Without that it could free nothing.
 func (c *Config) declines(g *dataGroup, op vsr.Op, size int) bool {
-	fits, core := c.Space.Holds(size), g.replica.Core()
+	core := g.replica.Core()
+	fits := c.Space.Holds(size, core.UnappliedBytes)
 	switch {
 	case fits && c.Space.Level() < space.Critical:
 		return false

@@ -1,6 +1,10 @@
 package data
 
-import "container/list"
+import (
+	"container/list"
+
+	"galgo/internal/storage/space"
+)
 
 // cachedTails limits the batches that stay in memory after they are written, to this multiple of Config.TailBytes. The
 // page cache has the others, and memory that is kept longer only leaves the CPU caches.
@@ -21,6 +25,8 @@ type tailCache struct {
 
 	all     tailTotal // see limit
 	written tailTotal // the part that is in segments too
+
+	reported int64 // the rest, as the space manager knows it
 }
 
 // tailTotal adds up bytes of the tails.
@@ -71,6 +77,13 @@ func (tc *tailCache) measure(g *dataGroup) {
 	resident, unwritten, _ := g.machine.Store().Usage().Load()
 	tc.all.set(g, &g.memory.all, int64(resident))
 	tc.written.set(g, &g.memory.written, int64(resident-unwritten))
+}
+
+// reportUnwritten tells the space manager what a checkpoint would have to write.
+func (tc *tailCache) reportUnwritten(to *space.Manager) {
+	now := tc.all.bytes - tc.written.bytes
+	to.AddUnwritten(now - tc.reported)
+	tc.reported = now
 }
 
 // remove stops counting a group.

@@ -62,6 +62,7 @@ type Manager struct {
 	written     atomic.Int64 // bytes that partitions have written since the start
 	measureAt   atomic.Int64 // the value of written at which the next measurement is due
 	promised    atomic.Int64 // an estimate of the bytes that were admitted, but are not in segments yet
+	unwritten   atomic.Int64 // see AddUnwritten
 	oversized   atomic.Int64 // the size of the last batch that would not have fitted even alone
 	started     atomic.Bool  // Tend has run
 	sparse      atomic.Bool  // see AllowSparseFiles
@@ -120,8 +121,25 @@ func (m *Manager) Admit(n int) bool {
 //
 // Each counts twice, as in Admit. They may take half of the partitions' part of the reserve. The rest is for the checkpoint
 // that must precede the removal of any file.
-func (m *Manager) Holds(n int) bool {
-	return m == nil || m.total.Load() == 0 || 2*(m.promised.Load()+int64(n)) <= m.free.Load()+m.spendable()
+//
+// Tend forgets the batches in flight, although on a slow node they may still lack their segment. So a full disk also counts what
+// the tails have not written, and the unapplied bytes of the backup's log. Any other may have allocated the room for those ahead.
+func (m *Manager) Holds(n int, unapplied func() int64) bool {
+	if m == nil || m.total.Load() == 0 {
+		return true
+	}
+	needed := 2 * (m.promised.Load() + int64(n))
+	if m.Level() >= Full {
+		needed += m.unwritten.Load() + unapplied()
+	}
+	return needed <= m.free.Load()+m.spendable()
+}
+
+// AddUnwritten changes the bytes of the applied batches that are not in segments yet.
+func (m *Manager) AddUnwritten(n int64) {
+	if m != nil {
+		m.unwritten.Add(n)
+	}
 }
 
 // Promise counts a batch that a backup has taken, until it is in its segment.
