@@ -44,7 +44,9 @@ type fetch struct {
 	buffered           int    // its part of fetcher.buffered
 	silent             int    // ticks for which requests have had no response
 
-	use space.Use // of the disk; plan sets it
+	// plan sets these.
+	use   space.Use
+	claim *space.Claim // of the bytes that are left
 }
 
 // fetchRange is a part of a segment or, if segment is nil, of the table.
@@ -194,6 +196,7 @@ func (f *fetch) plan() {
 		g.catchUp.newFrom, g.catchUp.newAbove = endOf(want), f.offer.Op
 	}
 	f.use = fr.cfg.transferUse(g)
+	f.claim = fr.cfg.Space.NewClaim(f.use)
 	var t *segment.Transfer
 	var local segment.Manifest
 	var invalid error
@@ -230,10 +233,11 @@ func (f *fetch) plan() {
 			return err
 		}
 		_, needed := t.Left()
-		if fr.cfg.checkSpace(f.use, needed) != nil {
-			err = room.makeFor(needed)
+		if f.claim.Take(needed) == nil {
+			return nil
 		}
-		return errors.Join(err, fr.cfg.checkSpace(f.use, needed))
+		err = room.makeFor(needed)
+		return errors.Join(err, f.claim.Take(needed))
 	}, func(err error) {
 		if room.emptiesActive {
 			g.install.emptying--
@@ -357,6 +361,7 @@ func (f *fetch) write() {
 		err := cfg.checkSpace(f.use, uint64(size))
 		if err == nil && in != nil {
 			err = in.Write(runs)
+			f.claim.Wrote(uint64(size))
 		}
 		if err == nil && last {
 			err = t.Finish()

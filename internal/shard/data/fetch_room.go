@@ -34,13 +34,13 @@ func (r *fetchRoom) spare() *int64 {
 	if total == 0 {
 		return nil
 	}
-	return new(int64(free) - int64(2*space.LowMark(total)))
+	return new(int64(free) - int64(2*space.LowMark(total)+r.f.claim.Others()))
 }
 
 // makeFor removes files, so that needed bytes fit.
 func (r *fetchRoom) makeFor(needed uint64) error {
 	err := r.remove()
-	if lacking := r.f.fr.cfg.Space.Lacking(r.f.use, needed); err == nil && r.tiered && lacking > 0 {
+	if lacking := r.f.claim.Lacking(needed); err == nil && r.tiered && lacking > 0 {
 		r.giveUp(lacking)
 		err = r.remove()
 	}

@@ -161,6 +161,27 @@ func TestFetchWaitsForDiskSpace(t *testing.T) {
 	}
 }
 
+func TestFetchLeavesRoomForTheOthers(t *testing.T) {
+	r := newFetchRig(t)
+	r.free = 1000
+	other, claimed := r.cfg.Space.NewClaim(space.Copying), uint64(0)
+	if other.Take(300) != nil {
+		t.Fatal("the other transfer does not fit")
+	}
+	r.fetch()
+	r.wantNothingStored(t)
+	other.End()
+	for r.groups.byID[1].replica.Core().Transferring() {
+		r.host.Retries().Tick()
+	}
+	r.beforeJob = func() { claimed = max(claimed, other.Others()) }
+	r.fetch()
+	wantMessages(t, r.Shard, 1, 2)
+	if claimed == 0 || other.Others() != 0 {
+		t.Errorf("it has claimed %d bytes, and keeps %d", claimed, other.Others())
+	}
+}
+
 // The third replica cannot confirm a run when it arrives, and contradicts it before the installation.
 func TestFetchComparesUnconfirmedBytesAgain(t *testing.T) {
 	r, requests := newFetchRig(t), 0

@@ -266,6 +266,9 @@ func (fr *fetcher) stop(f *fetch) {
 	f.ended, f.g.catchUp.fetch = true, nil
 	fr.running = slices.DeleteFunc(fr.running, func(o *fetch) bool { return o == f })
 	fr.buffered, fr.due = fr.buffered-f.buffered, true
+	if f.claim != nil {
+		f.claim.End()
+	}
 	if t := f.transfer; t != nil {
 		f.g.stage(fr.env, t.Close, func(error) { f.g.install.transfer = nil }) // The next fetch plans after this, and requests what was not synced.
 	}

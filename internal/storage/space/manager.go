@@ -72,6 +72,9 @@ type Manager struct {
 
 	measuring sync.Mutex
 
+	claiming sync.Mutex
+	claimed  [Replay + 1]uint64 // the sum of the claims of each use
+
 	// Only Tend uses these.
 	noted       Level
 	notedSparse bool
@@ -157,7 +160,7 @@ func (m *Manager) Promise(n int) {
 	}
 }
 
-// Use is a kind of work that can wait for space.
+// Use is a kind of work that can wait for space. The more urgent ones come later.
 type Use int
 
 const (
@@ -176,15 +179,11 @@ func (m *Manager) Check(use Use, n uint64) error {
 	if !limited || free >= n+kept {
 		return nil
 	}
-	return fmt.Errorf("%w: it needs %s, and %s must stay free, but the disk has %s", disk.ErrNoSpace, megabytes(n), megabytes(kept), megabytes(free))
+	return noSpace(n, kept, free)
 }
 
-// Lacking returns the bytes that must be freed before Check succeeds.
-func (m *Manager) Lacking(use Use, n uint64) uint64 {
-	if free, kept, limited := m.roomFor(use); limited {
-		return n + kept - min(free, n+kept)
-	}
-	return 0
+func noSpace(needed, kept, free uint64) error {
+	return fmt.Errorf("%w: it needs %s, and %s must stay free, but the disk has %s", disk.ErrNoSpace, megabytes(needed), megabytes(kept), megabytes(free))
 }
 
 func (m *Manager) roomFor(use Use) (free, kept uint64, limited bool) {
