@@ -1039,8 +1039,10 @@ type TopicChangeEffect struct {
 	ByCompaction uint64 `json:"compacted_messages"` // the part of Deleted that goes when its segments are sealed and compacted
 	AtMost       bool   `json:"deleted_at_most"`    // Deleted is an upper bound
 	// OnceRead is an upper bound for the further messages that are beyond the new limits, and stay only until their consumers have read them.
-	OnceRead    uint64 `json:"deleted_once_read"`
-	MayTakeJobs bool   `json:"may_take_jobs"` // Deleted may include jobs that a queue has not finished
+	OnceRead uint64 `json:"deleted_once_read"`
+	// OnceDisplaced is one for those in a segment that is too large for the new size. It goes whole, and so only when enough has followed it.
+	OnceDisplaced uint64 `json:"deleted_once_displaced"`
+	MayTakeJobs   bool   `json:"may_take_jobs"` // The messages may include jobs that a queue has not finished
 }
 
 // TopicRef has the names and ids of a topic, and what decides the partition of a key.

@@ -133,6 +133,37 @@ func TestTheForecastOfASize(t *testing.T) {
 	awaitStored(t, environ, 61-effect.Deleted)
 }
 
+func TestTheForecastOfASegmentThatIsTooLarge(t *testing.T) {
+	t.Parallel()
+	environ := live(t, 1)
+	must(t, environ, "topic create shop.t")
+	produce := func(n int) {
+		r := run(strings.Fields("produce shop.t"), environ, strings.Repeat(strings.Repeat("x", 60_000)+"\n", n))
+		if r.status != 0 {
+			t.Fatal(r.stderr)
+		}
+	}
+	want := func(flags string, want client.TopicChangeEffect) {
+		t.Helper()
+		got := effectOf(t, environ, flags)
+		if got != want {
+			t.Fatalf("%s: got %+v, want %+v", flags, got, want)
+		}
+	}
+	produce(60)
+	want("-m 4MiB", client.TopicChangeEffect{KeepsLess: true, Stored: 60})
+	want("--set retention.bytes=1MiB", client.TopicChangeEffect{KeepsLess: true, Stored: 60, OnceDisplaced: 60})
+	said := must(t, environ, "topic update shop.t -m 2MiB").stderr
+	if !strings.Contains(said, "up to 60 of 60 stored messages of shop.t once new messages have filled the limit") {
+		t.Errorf("it says %q", said)
+	}
+	produce(1)
+	want("-m 1MiB", client.TopicChangeEffect{KeepsLess: true, Stored: 61}) // The present limit takes the sealed segment anyway.
+	want("--set retention.bytes=4MiB", client.TopicChangeEffect{Stored: 61})
+	produce(29)
+	awaitStored(t, environ, 30)
+}
+
 func TestAnAgeThatDeletesNeedsAUnit(t *testing.T) {
 	t.Parallel()
 	environ := withKeyedTopic(t, "")

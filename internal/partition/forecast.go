@@ -9,12 +9,13 @@ const ForecastHorizon = 60 * 1e6
 type Forecast struct {
 	Limited   uint64 // by the limits of age and size, within ForecastHorizon
 	Compacted uint64 // of the others, by compaction once their segments are sealed
+	Displaced uint64 // an upper bound for those that are beyond the size, and stay until enough messages have followed them
 	AtMost    bool   // The numbers are upper bounds.
 }
 
 // Add adds the forecast of another partition.
 func (f *Forecast) Add(other Forecast) {
-	f.Limited, f.Compacted, f.AtMost = f.Limited+other.Limited, f.Compacted+other.Compacted, f.AtMost || other.AtMost
+	*f = Forecast{f.Limited + other.Limited, f.Compacted + other.Compacted, f.Displaced + other.Displaced, f.AtMost || other.AtMost}
 }
 
 // Foresee counts what the limits of the rule to would release, beyond those of the rule from. It changes nothing. Only a read can
@@ -29,38 +30,49 @@ func (m *Machine) Foresee(from, to Retention) (f Forecast, pass Cleaning) {
 		r.Now, r.Uptime = r.Now+ForecastHorizon, r.Uptime+ForecastHorizon
 	}
 
-	first, _ := holds{m, &from}.releasedOnceSealed()
-	first = max(first, m.log.first())
-	below, awaitsSends := holds{m, &to}.releasedOnceSealed()
+	before, after := holds{m, &from}, holds{m, &to}
+	first, below := max(before.releasedOnceSealed(), m.log.first()), after.releasedOnceSealed()
 	if below > first {
 		pinned, mayBePinned := m.Queues.Pinned(first, below)
 		f.Limited = m.log.messagesBetween(first, below)
 		f.Limited -= min(f.Limited, pinned)
-		f.AtMost = awaitsSends || mayBePinned > 0
+		f.AtMost = mayBePinned > 0
 	}
+	kept := max(first, below)
+	f.Displaced = m.log.messagesBetween(max(kept, before.displaced(first)), after.displaced(kept))
 	if to.Compaction.Enabled {
-		pass = holds{m, &to}.wholePass(max(first, below))
+		pass = after.wholePass(kept)
 	}
 	return f, pass
 }
 
-// releasedOnceSealed is released with the active segment, which Sealable and Roll end so that it can go too. If that is far
-// too large, it goes only when enough messages have followed it.
-func (h holds) releasedOnceSealed() (below uint64, awaitsSends bool) {
-	r := h.rule
-	below, _ = h.released()
+// releasedOnceSealed is released with the active segment, which Sealable ends so that it can expire too.
+func (h holds) releasedOnceSealed() uint64 {
+	below, _ := h.released()
 	s, ok := h.log.active()
-	if !ok || max(h.log.store.Low(), below) != s.Base || s.Last >= min(h.from(byLimit), h.truncatable()) {
-		return min(below, h.truncatable()), false
+	if ok && max(h.log.store.Low(), below) == s.Base && s.expired(*h.rule) && h.letGo(s.Last) {
+		return s.Last + 1
 	}
-	mayGo := !r.KeepUnread || h.from(byHeldLimit) > s.Last
-	switch {
-	case s.expired(*r) && mayGo:
-		return s.Last + 1, false
-	case r.Bytes > 0 && r.RollBytes > 0 && s.Size > r.Bytes+2*r.RollBytes && mayGo:
-		return s.Last + 1, true
+	return min(below, h.truncatable())
+}
+
+// letGo reports whether no holder keeps the messages up to an offset from a limit.
+func (h holds) letGo(last uint64) bool {
+	return last < min(h.from(byLimit), h.truncatable()) && (!h.rule.KeepUnread || last < h.from(byHeldLimit))
+}
+
+// displaced returns the end of the segment with the offset first, if the messages from there on exceed the size, and that segment
+// stays only because too few follow it. Otherwise it returns 0.
+func (h holds) displaced(first uint64) uint64 {
+	store, size := h.log.store, uint64(0)
+	oldest := store.Find(first)
+	for i := oldest; i < store.Len(); i++ {
+		size += countedSize(store.At(i))
 	}
-	return below, false
+	if h.rule.Bytes == 0 || size <= h.rule.Bytes || !h.letGo(store.At(oldest).Last) {
+		return 0
+	}
+	return store.At(oldest).Last + 1
 }
 
 // wholePass returns a pass over all messages from an offset on that are old enough for compaction, sealed or not.

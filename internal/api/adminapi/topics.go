@@ -2,6 +2,7 @@ package adminapi
 
 import (
 	"fmt"
+	"strings"
 
 	"galgo"
 )
@@ -78,23 +79,48 @@ type TopicChangeEffect struct {
 	ByCompaction uint64 `json:"compacted_messages"` // the part of Deleted that goes when its segments are sealed and compacted
 	AtMost       bool   `json:"deleted_at_most"`    // Deleted is an upper bound
 	// OnceRead is an upper bound for the further messages that are beyond the new limits, and stay only until their consumers have read them.
-	OnceRead    uint64 `json:"deleted_once_read"`
-	MayTakeJobs bool   `json:"may_take_jobs"` // Deleted may include jobs that a queue has not finished
+	OnceRead uint64 `json:"deleted_once_read"`
+	// OnceDisplaced is one for those in a segment that is too large for the new size. It goes whole, and so only when enough has followed it.
+	OnceDisplaced uint64 `json:"deleted_once_displaced"`
+	MayTakeJobs   bool   `json:"may_take_jobs"` // The messages may include jobs that a queue has not finished
 }
 
-// Deletes reports whether stored messages would go, at once or when they are read.
-func (e TopicChangeEffect) Deletes() bool { return e.Deleted > 0 || e.AtMost || e.OnceRead > 0 }
+// Deletes reports whether stored messages would go, at once or later.
+func (e TopicChangeEffect) Deletes() bool {
+	return e.Deleted > 0 || e.AtMost || e.OnceRead > 0 || e.OnceDisplaced > 0
+}
 
 // Describe returns words such as "91 of 101 stored messages", with a text such as " of shop.orders" behind them.
 func (e TopicChangeEffect) Describe(of string) string {
+	var parts []string
+	if e.Deleted > 0 || e.AtMost {
+		parts = append(parts, e.describeDeleted(of))
+	}
+	later := func(n uint64, when string) {
+		switch {
+		case n == 0:
+		case parts == nil:
+			parts = append(parts, fmt.Sprintf("up to %d of %d stored messages%s %s", n, e.Stored, of, when))
+		default:
+			parts = append(parts, fmt.Sprintf("up to %d more %s", n, when))
+		}
+	}
+	later(e.OnceRead, "once they are read")
+	later(e.OnceDisplaced, "once new messages have filled the limit, and no sooner, because their segment goes only whole")
+	text := strings.Join(parts, ", and ")
+	if e.MayTakeJobs {
+		text += ", perhaps also jobs that a queue has not finished"
+	}
+	return text
+}
+
+func (e TopicChangeEffect) describeDeleted(of string) string {
 	now := fmt.Sprintf("%d of %d stored messages%s", e.Deleted, e.Stored, of)
 	switch {
-	case e.AtMost && e.Deleted == 0:
+	case e.Deleted == 0:
 		now = "messages" + of + " that cannot be counted now"
 	case e.AtMost:
 		now = "up to " + now
-	case e.Deleted == 0:
-		return fmt.Sprintf("up to %d of %d stored messages%s once they are read", e.OnceRead, e.Stored, of)
 	}
 	switch e.ByCompaction {
 	case 0:
@@ -102,12 +128,6 @@ func (e TopicChangeEffect) Describe(of string) string {
 		now += ", by compaction"
 	default:
 		now += fmt.Sprintf(", %d of them by compaction", e.ByCompaction)
-	}
-	if e.OnceRead > 0 {
-		now += fmt.Sprintf(", and up to %d more once they are read", e.OnceRead)
-	}
-	if e.MayTakeJobs {
-		now += ", perhaps also jobs that a queue has not finished"
 	}
 	return now
 }

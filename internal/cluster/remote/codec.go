@@ -29,7 +29,7 @@ const (
 	consumerSize = 22
 	messagesSize = 36
 	uploadSize   = 32
-	forecastSize = 17
+	forecastSize = 25
 )
 
 // isAlone reports whether a read must have a request to itself, because it waits or has a long result.
@@ -187,7 +187,8 @@ func appendBody(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [
 			b = append(le.AppendUint64(le.AppendUint64(b, c.Offset), c.Held), bit(c.Abandoned, 1))
 		}
 	case what == backend.ReadForecast:
-		b = append(le.AppendUint64(le.AppendUint64(b, r.Forecast.Limited), r.Forecast.Compacted), bit(r.Forecast.AtMost, 1))
+		f := &r.Forecast
+		b = append(le.AppendUint64(le.AppendUint64(le.AppendUint64(b, f.Limited), f.Compacted), f.Displaced), bit(f.AtMost, 1))
 	case what == backend.ReadUploads:
 		for _, u := range m.Uploads {
 			b = le.AppendUint64(le.AppendUint64(le.AppendUint64(le.AppendUint64(b, u.Base), u.Next), uint64(u.Newest)), u.Stored)
@@ -264,10 +265,10 @@ func decodeBody(b []byte, what backend.ReadKind, r *backend.ReadResult) (ok bool
 			})
 		}
 	case what == backend.ReadForecast:
-		if len(b) != forecastSize || b[16] > 1 {
+		if len(b) != forecastSize || b[24] > 1 {
 			return false
 		}
-		r.Forecast = partition.Forecast{Limited: le.Uint64(b), Compacted: le.Uint64(b[8:]), AtMost: b[16] == 1}
+		r.Forecast = partition.Forecast{Limited: le.Uint64(b), Compacted: le.Uint64(b[8:]), Displaced: le.Uint64(b[16:]), AtMost: b[24] == 1}
 		return true
 	case what == backend.ReadUploads:
 		for m := &r.Messages; len(b) >= uploadSize && len(m.Uploads) < partition.UploadTimesMax; b = b[uploadSize:] {

@@ -147,7 +147,7 @@ func TestAForecastCarriesItsChangeAndItsCounts(t *testing.T) {
 	if err != nil || len(reads) != 1 || reads[0] != want {
 		t.Errorf("got %+v, %v, want %+v", reads, err, want)
 	}
-	sent := backend.ReadResult{Outcome: backend.ReadServed, Forecast: partition.Forecast{Limited: 1, Compacted: 2, AtMost: true}}
+	sent := backend.ReadResult{Outcome: backend.ReadServed, Forecast: partition.Forecast{Limited: 1, Compacted: 2, Displaced: 3, AtMost: true}}
 	got, _, err := cutResult(appendResult(nil, want.What, &sent, nil), want.What)
 	if err != nil || got.Forecast != sent.Forecast {
 		t.Errorf("got %+v, %v, want %+v", got.Forecast, err, sent.Forecast)

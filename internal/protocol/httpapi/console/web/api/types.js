@@ -16,7 +16,7 @@
 /** @typedef {{name: string, value: string, default: string, origin: string, has_effect: boolean, changeable: boolean, description?: string}} Setting */
 /**
  * @typedef {{message_count: number, deleted_messages: number, compacted_messages: number, deleted_at_most: boolean,
- *   deleted_once_read: number, may_take_jobs: boolean}} ChangeEffect
+ *   deleted_once_read: number, deleted_once_displaced: number, may_take_jobs: boolean}} ChangeEffect
  */
 /** @typedef {TopicRow & {settings: Setting[], unused_settings?: Setting[]}} Topic */
 
