@@ -122,42 +122,41 @@ func (d *dispatcher) awaitBarrier(ctx context.Context, k *call) error {
 		}
 		return len(a.payload) == 0
 	}
-	for began := time.Now(); !d.routes.barrier.pass(ctx, k.route, send); {
-		if time.Since(began) >= d.retryBudget {
-			return errBarrier
-		}
-		if err := d.backOff(ctx, jitter(retryDelayMax), nil); err != nil {
-			return err
-		}
-	}
-	return nil
+	return d.repeatBarrier(ctx, errBarrier, func() (bool, error) { return d.routes.barrier.pass(ctx, k.route, send), nil })
 }
 
-// AwaitSends returns when this client's polls see every batch that is in the logs of a topic's partitions, from any client.
-// Any permission on the topic is enough.
-func (c *Client) AwaitSends(ctx context.Context, stream, topic galgo.Identifier) error {
-	t, err := c.FindTopicIn(ctx, stream, topic)
-	for id := uint32(0); err == nil && id < t.Partitions; id += wire.BarrierPartitionsMax {
-		r := wire.BarrierRequest{Stream: stream, Topic: topic}
-		for i := range min(t.Partitions-id, wire.BarrierPartitionsMax) {
-			r.Partitions = append(r.Partitions, id+i)
-		}
-		err = c.passBarrier(ctx, r)
-	}
-	return err
-}
-
-func (c *Client) passBarrier(ctx context.Context, r wire.BarrierRequest) error {
-	call := describe("wait for the sends to", r.Stream, "/", r.Topic)
-	for began := time.Now(); time.Since(began) < c.calls.retryBudget; {
-		a, err := c.do(ctx, c.calls.newCall(call, wire.CommandBarrier, r))
-		if err != nil || len(a.payload) == 0 {
+// repeatBarrier calls try until it passes or fails, and returns timeout when the retry budget is used up.
+func (d *dispatcher) repeatBarrier(ctx context.Context, timeout error, try func() (passed bool, _ error)) error {
+	for began := time.Now(); ; {
+		passed, err := try()
+		switch {
+		case passed || err != nil:
 			return err
+		case time.Since(began) >= d.retryBudget:
+			return timeout
 		}
-		err = c.calls.backOff(ctx, jitter(retryDelayMax), nil)
+		err = d.backOff(ctx, jitter(retryDelayMax), nil)
 		if err != nil {
 			return err
 		}
 	}
-	return &Error{Call: call, Err: galgo.Errorf(galgo.CodeTransientNotAccepted, "the primary of a partition does not respond; see galgo cluster status")}
+}
+
+// AwaitSends returns when this client's polls see every batch that the partitions of a topic have received, from any client.
+// Any permission on the topic is enough.
+func (c *Client) AwaitSends(ctx context.Context, stream, topic galgo.Identifier) error {
+	call := describe("wait for the sends to", stream, "/", topic)
+	timeout := &Error{Call: call, Err: galgo.Errorf(galgo.CodeTransientNotAccepted, "the primary of a partition does not respond; see galgo cluster status")}
+	t, err := c.FindTopicIn(ctx, stream, topic)
+	for id := uint32(0); err == nil && id < t.Partitions; id += wire.BarrierPartitionsMax {
+		r := wire.BarrierRequest{Stream: stream, Topic: topic, AfterQueued: true}
+		for i := range min(t.Partitions-id, wire.BarrierPartitionsMax) {
+			r.Partitions = append(r.Partitions, id+i)
+		}
+		err = c.calls.repeatBarrier(ctx, timeout, func() (bool, error) {
+			a, err := c.do(ctx, c.calls.newCall(call, wire.CommandBarrier, r))
+			return len(a.payload) == 0, err
+		})
+	}
+	return err
 }

@@ -28,7 +28,7 @@ type keyFences struct {
 
 func (f *keyFences) query() *Query { return f.conn.QueryNode(f.ctx, f.session) }
 
-var errNoFence = galgo.Errorf(galgo.CodeTransientNotAccepted, "the topic of an ordered queue could not be closed for the change, because it is being changed or a partition is unavailable; try again")
+var errNoFence = galgo.Errorf(galgo.CodeTransientNotAccepted, "the topic could not be closed for a change that moves its keys, because it is being changed or a partition is unavailable; try again")
 
 // close returns a topic once all jobs that it has admitted are stored, and it admits no more.
 func (f *keyFences) close(t *metadata.Topic) (*metadata.Topic, error) {
@@ -110,4 +110,9 @@ func (c *Conn) awaitKeyMove(ctx context.Context, t *metadata.Topic) bool {
 		}
 	}
 	return false
+}
+
+// awaitHeldBatches lets the batches reach their partitions that nodes hold for a move of keys in a topic.
+func (c *Conn) awaitHeldBatches(ctx context.Context, t *metadata.Topic) bool {
+	return t.Options.KeyMoves().Step == schema.NotMoving || c.awaitKeyMove(ctx, t) && clock.Sleep(ctx, c.broker.clock, holdTime)
 }

@@ -134,33 +134,3 @@ func (q *Query) FindSuspects(stream, topic galgo.Identifier, search fetch.KeySea
 	}
 	return check, code
 }
-
-// barrierRetryTime gives a barrier that has timed out a second try. Further ones are left to the caller's retry budget,
-// because other requests of the connection may be waiting.
-const barrierRetryTime = barrierTimeout * 5 / 4
-
-// awaitBarriers returns the partitions whose barriers have failed in spite of retries.
-func (q *Query) awaitBarriers(t *metadata.Topic, ends []uint64) (behind []uint32) {
-	if t.Partitions < 2 { // No key can be misplaced.
-		return nil
-	}
-	return q.retryBarriers(t, ends)
-}
-
-func (q *Query) retryBarriers(t *metadata.Topic, ends []uint64) (behind []uint32) {
-	for p := range q.view.Partitions(t) {
-		if cleared := int(p.ID) < len(ends) && ends[p.ID] == 0; !cleared {
-			behind = append(behind, p.ID)
-		}
-	}
-	retries, cancel := context.WithCancel(q.ctx)
-	defer cancel()
-	defer q.conn.broker.clock.AfterFunc(barrierRetryTime, cancel).Stop()
-	q.conn.Retry(retries, func() galgo.Code {
-		if behind = q.passBarriers(t, behind); len(behind) > 0 {
-			return galgo.CodeTransientNotAccepted
-		}
-		return galgo.CodeOK
-	})
-	return behind
-}

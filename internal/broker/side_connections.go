@@ -3,14 +3,10 @@ package broker
 import (
 	"context"
 	"log/slog"
-	"sync/atomic"
-	"time"
 
 	"galgo"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/groups"
-	"galgo/internal/metadata"
-	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
 )
 
@@ -57,47 +53,4 @@ func (b *Broker) HasBetterRoute(group uint64) bool {
 	}
 	_, elsewhere := b.PrimaryElsewhere(group)
 	return elsewhere
-}
-
-// barrierTimeout keeps a partition without a quorum from holding up the client's other reads.
-const barrierTimeout = 2 * time.Second
-
-// Barrier makes the later reads of this node include what a client has sent to or read from partitions on its side
-// connections. ok is false if a partition has not responded in time. Any permission on the topic is enough.
-func (q *Query) Barrier(stream, topic galgo.Identifier, partitions []uint32) (ok bool, _ galgo.Code) {
-	e, code := FindTopic(q.view, q.by, stream, topic)
-	if code != galgo.CodeOK {
-		return false, code
-	}
-	return len(q.passBarriers(e.Topic, partitions)) == 0, galgo.CodeOK
-}
-
-// passBarriers runs a partition.ReadBarrier in each partition, and returns those in which it has not succeeded in time.
-func (q *Query) passBarriers(t *metadata.Topic, partitions []uint32) (failed []uint32) {
-	var pending atomic.Int64
-	b, passed, done := q.conn.broker, make([]atomic.Bool, len(partitions)), clock.NewSignal()
-	pending.Store(int64(len(partitions)))
-	for i, id := range partitions {
-		finish := func(reply partition.OffsetReply) {
-			passed[i].Store(reply.Code == galgo.CodeOK)
-			if pending.Add(-1) == 0 {
-				done.Notify()
-			}
-		}
-		if p, ok := q.view.Partition(t, id); ok {
-			b.backend.Write(partition.WriteHeader{Group: p.Group, User: q.by.Actor.User, Born: q.by.Actor.Born}, partition.ReadBarrier{}, finish)
-		} else {
-			finish(partition.OffsetReply{})
-		}
-	}
-	if pending.Load() > 0 {
-		q.conn.waiter.Flush()
-		b.clock.Wait(q.ctx, done, b.clock.Now().Add(barrierTimeout))
-	}
-	for i, id := range partitions {
-		if !passed[i].Load() {
-			failed = append(failed, id)
-		}
-	}
-	return failed
 }

@@ -406,7 +406,7 @@ func (e *Engine) writeOn(d *data.Shard, req partition.WriteHeader, body partitio
 	case partition.DeleteRecords:
 		d.DeleteRecords(req, b, allowed, done)
 	case partition.ReadBarrier:
-		d.Confirm(req, allowed, done)
+		d.Confirm(req, b, allowed, done)
 	case partition.QueueOp:
 		d.WriteQueue(req.Group, *b.Op, done)
 	case partition.TransactionEnd:

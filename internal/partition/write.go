@@ -45,7 +45,10 @@ func (d DeleteRecords) Append(b []byte) []byte { return AppendDeleteRecords(b, d
 // ReadBarrier changes nothing. After CodeOK, reads of this node include everything that any node had returned for the partition
 // before the call. Only a transaction that a primary had returned because of PollRequest.EarlyCommits may still be open. Found
 // in the reply says that the next message follows a gap (see Lineage), which needs level 5.
-type ReadBarrier struct{}
+type ReadBarrier struct {
+	// AfterQueued makes it include the batches that the primary holds back too, which it otherwise overtakes.
+	AfterQueued bool
+}
 
 func (ReadBarrier) Append(b []byte) []byte { return b }
 

@@ -233,7 +233,7 @@ func wireFormOf(body partition.WriteBody) (subject uint8, fields partition.Store
 	case partition.DeleteRecords:
 		return peer.SubjectDeleteRecords, partition.StoreOffset{Offset: b.Below}
 	case partition.ReadBarrier:
-		return peer.SubjectReadBarrier, fields
+		return peer.SubjectReadBarrier, partition.StoreOffset{Monotone: b.AfterQueued}
 	case partition.TransactionEnd:
 		return peer.SubjectEndTransaction, fields
 	case partition.QueueOp:
@@ -318,7 +318,7 @@ func decodeWrite(subject uint8, b []byte) (r partition.WriteHeader, _ partition.
 	case peer.SubjectDeleteRecords:
 		return r, partition.DeleteRecords{Below: offset}, nil
 	case peer.SubjectReadBarrier:
-		return r, partition.ReadBarrier{}, nil
+		return r, partition.ReadBarrier{AfterQueued: b[21]&flagMonotone != 0}, nil
 	case peer.SubjectEndTransaction:
 		return r, end, nil
 	}

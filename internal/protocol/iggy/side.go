@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -53,7 +54,7 @@ func (a *reader) barrier(body []byte) galgo.Code {
 	if err != nil {
 		return galgo.CodeInvalidCommand
 	}
-	ok, code := a.Barrier(m.Stream, m.Topic, m.Partitions)
+	ok, code := a.Barrier(m.Stream, m.Topic, m.Partitions, partition.ReadBarrier{AfterQueued: m.AfterQueued})
 	if !ok && code == galgo.CodeOK {
 		a.body = []byte{wire.BarrierFailed}
 	}

@@ -31,7 +31,7 @@ func TestBehindABarrierEachBatchFromBeforeAMoveIsVisibleOrRefused(t *testing.T) 
 	d.Turn()
 	moves++
 	late, visible := send(1), uint64(0)
-	d.Confirm(partition.WriteHeader{Group: 1}, nil, func(partition.OffsetReply) { visible = d.groups.byID[1].machine.NextOffset() })
+	d.Confirm(partition.WriteHeader{Group: 1}, partition.ReadBarrier{}, nil, func(partition.OffsetReply) { visible = d.groups.byID[1].machine.NextOffset() })
 	drive(d, exec)
 	checked := send(2)
 	drive(d, exec)
@@ -103,7 +103,7 @@ func TestALateBatchKeepsItsPlaceAndLetsBarriersPass(t *testing.T) {
 	}
 	l.run(idleHeartbeat)
 	l.µs += lateWaitMax
-	l.shards[1].Confirm(partition.WriteHeader{Group: 1}, nil, func(r partition.OffsetReply) { passed = r.Code == galgo.CodeOK })
+	l.shards[1].Confirm(partition.WriteHeader{Group: 1}, partition.ReadBarrier{}, nil, func(r partition.OffsetReply) { passed = r.Code == galgo.CodeOK })
 	l.run(2 * idleElection)
 	if !passed || replies[0].Code != unanswered || replies[1].Code != unanswered {
 		t.Fatalf("the barrier has passed: %t; the late batch has got %v, and the next %v", passed, replies[0].Code, replies[1].Code)
@@ -114,6 +114,44 @@ func TestALateBatchKeepsItsPlaceAndLetsBarriersPass(t *testing.T) {
 		if got.Code != galgo.CodeOK || got.Base != uint64(want) {
 			t.Errorf("batch %d gets %+v", want, *got)
 		}
+	}
+}
+
+// awaitQueued returns where a barrier that overtakes nothing will leave the offset that is visible behind it.
+func awaitQueued(t *testing.T, d *Shard) (visible *uint64) {
+	visible = new(uint64)
+	d.Confirm(partition.WriteHeader{Group: 1}, partition.ReadBarrier{AfterQueued: true}, nil, func(r partition.OffsetReply) {
+		if r.Code != galgo.CodeOK {
+			t.Errorf("the barrier gets %v", r.Code)
+		}
+		*visible = d.Machine(1).NextOffset()
+	})
+	return visible
+}
+
+func TestABarrierCanWaitBehindALateBatch(t *testing.T) {
+	l := newLateCluster(t)
+	l.send(0)
+	l.run(idleHeartbeat)
+	visible := awaitQueued(t, l.shards[1])
+	l.run(idleHeartbeat)
+	l.pending = false
+	l.run(idleHeartbeat)
+	if *visible != 1 {
+		t.Errorf("%d messages are behind it", *visible)
+	}
+}
+
+func TestABarrierCanWaitBehindSlowedProducers(t *testing.T) {
+	c, d := slowedCluster(t)
+	var last uint64
+	for range 10 {
+		d.Send(partition.SendRequest{Group: 1, Client: galgo.ClientID{1}, Batch: record(10)}, func(r partition.SendReply) { last = r.Base })
+	}
+	visible := awaitQueued(t, d)
+	c.run(4 * idleElection)
+	if last == 0 || *visible != last+1 {
+		t.Errorf("%d messages are behind it, and the last batch has offset %d", *visible, last)
 	}
 }
 
@@ -157,7 +195,7 @@ func TestABarrierOfASingleNodeFollowsTheQueuedBatches(t *testing.T) {
 	stored(t, d, exec, 1, 10)
 	d.store(1, 10)
 	visible := uint64(0)
-	d.Confirm(partition.WriteHeader{Group: 1}, nil, func(partition.OffsetReply) { visible = d.Machine(1).NextOffset() })
+	d.Confirm(partition.WriteHeader{Group: 1}, partition.ReadBarrier{}, nil, func(partition.OffsetReply) { visible = d.Machine(1).NextOffset() })
 	drive(d, exec)
 	if visible != 2 {
 		t.Errorf("%d messages are behind it", visible)

@@ -1,6 +1,10 @@
 package data
 
-import "slices"
+import (
+	"slices"
+
+	"galgo/internal/partition"
+)
 
 // requestKind decides how a request waits while flow control slows the producers of its partition, or lateSends holds one.
 type requestKind uint8
@@ -15,11 +19,20 @@ const (
 	importRequest
 	// A copyRequest belongs to a mirror, and is so small that it waits like a send.
 	copyRequest
-	// A lateRequest may be overtaken but overtakes nothing. It forgets producers, whose retries may be queued.
+	// A lateRequest may be overtaken but overtakes nothing. For example, it forgets producers, whose retries may be queued.
 	lateRequest
 	// A barrierRequest neither overtakes nor is overtaken, because it changes the effect of other requests.
 	barrierRequest
 )
+
+// orderAs gives the request the place of a read barrier.
+func (r *queuedRequest) orderAs(b partition.ReadBarrier) {
+	if b.AfterQueued {
+		r.kind = lateRequest
+		return
+	}
+	r.passesLate = r.client.IsZero()
+}
 
 // isPaced reports whether flow control may hold the request back.
 func (r *queuedRequest) isPaced() bool {
@@ -51,7 +64,7 @@ func (g *dataGroup) selectNext() bool {
 // findOvertaker returns the index of the first request that may pass the waiting ones, or -1.
 func (g *dataGroup) findOvertaker() int {
 	if g.awaitsKeys { // The send waits for a change that waits for this.
-		at := slices.IndexFunc(g.queue, func(r queuedRequest) bool { return r.confirms })
+		at := slices.IndexFunc(g.queue, func(r queuedRequest) bool { return r.passesLate })
 		if at >= 0 {
 			return at
 		}

@@ -21,7 +21,7 @@ type queuedRequest struct {
 	refuse        func(galgo.Code)
 	afterPins     bool // admit must see all that earlier ops pin, so it waits until they are applied
 	endsCopy      bool // a copy cannot take it; see Histories.endCopy
-	confirms      bool // a read barrier of no client
+	passesLate    bool // a read barrier of no client; see lateSends
 	transactional bool // a batch of a transaction, or its end
 	kind          requestKind
 	client        galgo.ClientID // zero for the ops that a primary proposes by itself
@@ -114,8 +114,7 @@ func (d *Shard) write(req partition.WriteHeader, body partition.WriteBody, allow
 	}
 	idempotent := partition.ProducerOf(req.Client).Shared()
 	store, isStore := body.(partition.StoreOffset)
-	_, isBarrier := body.(partition.ReadBarrier)
-	d.groups.enqueue(g, queuedRequest{
+	call := queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			if idempotent && g.respondIfDuplicate(&partition.SendRequest{Client: req.Client, Request: req.Request}, func(r partition.SendReply) {
 				done(partition.OffsetReply{Code: r.Code, Op: r.Op})
@@ -155,8 +154,13 @@ func (d *Shard) write(req partition.WriteHeader, body partition.WriteBody, allow
 		done: func(p *vsr.Prepare, r partition.Result) {
 			done(partition.OffsetReply{Code: r.Code, Op: uint64(p.Op)})
 		},
-		refuse: refuse, client: req.Client, confirms: isBarrier && req.Client.IsZero(),
-	})
+		refuse: refuse, client: req.Client,
+	}
+	barrier, isBarrier := body.(partition.ReadBarrier)
+	if isBarrier {
+		call.orderAs(barrier)
+	}
+	d.groups.enqueue(g, call)
 }
 
 // ready returns the group if it can accept requests. Otherwise it calls refuse with a retriable
@@ -257,9 +261,9 @@ func (d *Shard) DeleteRecords(req partition.WriteHeader, body partition.DeleteRe
 
 // Confirm commits a no-op as a read barrier. A replica that has applied the no-op has everything
 // that any replica had served or admitted before. A single node only waits for its queue and its ops in flight.
-func (d *Shard) Confirm(req partition.WriteHeader, allowed Allowed, done func(partition.OffsetReply)) {
+func (d *Shard) Confirm(req partition.WriteHeader, barrier partition.ReadBarrier, allowed Allowed, done func(partition.OffsetReply)) {
 	if !d.cfg.InCluster() {
-		d.confirmAlone(vsr.GroupID(req.Group), done)
+		d.confirmAlone(vsr.GroupID(req.Group), barrier, done)
 		return
 	}
 	// The gap is looked up before the no-op, so that the barrier covers any send that has already left it.
@@ -268,25 +272,27 @@ func (d *Shard) Confirm(req partition.WriteHeader, allowed Allowed, done func(pa
 		gapDue = d.cfg.Histories.gapDue(g)
 		return galgo.CodeOK
 	}
-	d.write(req, partition.ReadBarrier{}, allowed, check, func(r partition.OffsetReply) {
+	d.write(req, barrier, allowed, check, func(r partition.OffsetReply) {
 		r.Found = gapDue
 		done(r)
 	})
 }
 
-func (d *Shard) confirmAlone(id vsr.GroupID, done func(partition.OffsetReply)) {
+func (d *Shard) confirmAlone(id vsr.GroupID, barrier partition.ReadBarrier, done func(partition.OffsetReply)) {
 	g := d.groups.byID[id]
 	if g == nil || len(g.queue) == 0 {
 		d.awaitHead(g, done)
 		return
 	}
-	d.groups.enqueue(g, queuedRequest{
+	call := queuedRequest{
 		admit: func(uint64) (vsr.Request, bool) {
 			d.awaitHead(g, done)
 			return vsr.Request{}, false
 		},
-		refuse: func(code galgo.Code) { done(partition.OffsetReply{Code: code}) }, confirms: true,
-	})
+		refuse: func(code galgo.Code) { done(partition.OffsetReply{Code: code}) },
+	}
+	call.orderAs(barrier)
+	d.groups.enqueue(g, call)
 }
 
 // awaitHead responds when the ops in flight are applied. g may be nil.

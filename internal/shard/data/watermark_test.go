@@ -158,7 +158,7 @@ func TestFullReplicaAppendsNoMessagesThatItHasPutAside(t *testing.T) {
 	core := backup.groups.byID[1].replica.Core()
 	barrier := core.Head() + 1
 	cluster.lost = func(m *vsr.Message) bool { return m.To == 0 && m.Prepare != nil && m.Prepare.Op == barrier }
-	primary.Confirm(partition.WriteHeader{Group: 1}, nil, func(partition.OffsetReply) {})
+	primary.Confirm(partition.WriteHeader{Group: 1}, partition.ReadBarrier{}, nil, func(partition.OffsetReply) {})
 	for range 3 {
 		primary.store(1, 10)
 		cluster.run(1)

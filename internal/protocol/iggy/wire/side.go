@@ -35,17 +35,21 @@ const BarrierPartitionsMax = 255
 // because a client would then wait for a partition that its next read may not concern.
 const BarrierFailed = 1
 
-// BarrierRequest is the body of CommandBarrier: [ident stream][ident topic][u8 count][u32 partition]*count. The response
-// is empty, or the byte BarrierFailed.
+// BarrierRequest is the body of CommandBarrier: [ident stream][ident topic][u8 count][u32 partition]*count, and the byte 1 for
+// AfterQueued. The response is empty, or the byte BarrierFailed.
 type BarrierRequest struct {
 	Stream, Topic galgo.Identifier
 	Partitions    []uint32
+	AfterQueued   bool // It also waits for the batches that the server holds back.
 }
 
 func (r BarrierRequest) Append(b []byte) []byte {
 	b = append(codec.AppendIdentifier(codec.AppendIdentifier(b, r.Stream), r.Topic), uint8(len(r.Partitions)))
 	for _, id := range r.Partitions {
 		b = le.AppendUint32(b, id)
+	}
+	if r.AfterQueued {
+		b = append(b, 1)
 	}
 	return b
 }
@@ -56,6 +60,7 @@ func DecodeBarrierRequest(body []byte) (BarrierRequest, error) {
 	for range c.Uint8("count") {
 		r.Partitions = append(r.Partitions, c.Uint32("partition"))
 	}
+	r.AfterQueued = c.Left() > 0 && c.Bool("after queued")
 	if err := c.End(); err != nil {
 		return BarrierRequest{}, err
 	}
