@@ -58,7 +58,7 @@ func (c *Conn) Change(ctx context.Context, s *Session, r RequestID, change Chang
 			return refused(change.Operation, code)
 		}
 	}
-	if view.Queues().AnyOrdered() && !isRetry(view, s, r) {
+	if !isRetry(view, s, r) {
 		fences := &keyFences{ctx: ctx, conn: c, session: s}
 		defer fences.lift()
 		code := admitKeyMoves(fences, &change)

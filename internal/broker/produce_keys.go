@@ -33,7 +33,16 @@ const (
 	KeysUnchecked
 )
 
-func (b *Batch) mayHideKeys() bool { return b.Keys == KeysMayBeHidden || b.HashedFor != 0 }
+// hiding returns how the records without a key may hide one.
+func (b *Batch) hiding() schema.Hiding {
+	switch {
+	case b.HashedFor != 0:
+		return schema.HiddenInCopies
+	case b.Keys == KeysMayBeHidden:
+		return schema.HiddenBySDK
+	}
+	return schema.NoHiding
+}
 
 // KeyHash is fetch.Fetcher.KeyHash for a topic that the query has found.
 func (q *Query) KeyHash(t *metadata.Topic) galgo.KeyHash {
@@ -89,7 +98,7 @@ func keyRuleOf(view *metadata.View, to PartitionRef) (rule keyRule) {
 		rule.topic, rule.partition = t, to.Partition
 		rule.hashes, rule.settled = t.Options.SettledHashes()
 		moves := t.Options.KeyMoves()
-		rule.moving, rule.placement = moves.Step != schema.NotMoving, moves.Fences+1
+		rule.moving, rule.placement = moves.Step != schema.NotMoving, moves.Placement()
 	}
 	return rule
 }
@@ -105,15 +114,19 @@ func (r *keyRule) fitting(s schema.KeyHashes, key []byte) schema.KeyHashes {
 type keyFit struct {
 	hashes schema.KeyHashes // that are left
 	last   int              // the record that has left none
-	hidden bool             // a record has no key, and its producer may have hashed one
+	hiding schema.Hiding    // of the batch, if a record has no key
 	stray  bool             // see fetch.IsStrayCopy
 }
+
+func (f *keyFit) hides() bool { return f.hiding != schema.NoHiding }
 
 func (r *keyRule) fit(b *Batch) (keyFit, error) {
 	f := keyFit{hashes: r.hashes}
 	anyTombstones := b.Keys == KeysOfGalgo && r.topic.Options.Configs.Compacted()
 	err := validation.EachKey(b.Records, func(index int, k validation.Keyed) bool {
-		f.hidden = f.hidden || k.Key == nil && b.mayHideKeys()
+		if k.Key == nil {
+			f.hiding = b.hiding()
+		}
 		if b.HashedFor != 0 && k.Message != nil && fetch.MayHideKey(k.Key, k.ID) && fetch.IsStrayCopy(k.Message, r.topic.Partitions) {
 			f.hashes, f.last, f.stray = 0, index, true
 			return false
@@ -126,7 +139,7 @@ func (r *keyRule) fit(b *Batch) (keyFit, error) {
 		}
 		return !f.hashes.IsEmpty()
 	})
-	if f.hidden {
+	if f.hides() {
 		f.hashes = f.hashes.FittingHidden()
 	}
 	return f, err
@@ -164,7 +177,7 @@ func (c *Conn) findMisplaced(ctx context.Context, s *Session, b *Batch) (*valida
 			if !c.awaitKeyMove(ctx, rule.topic) {
 				return nil, galgo.CodeTransientNotAccepted
 			}
-		case fit.hashes == rule.hashes && (!fit.hidden || rule.topic.Options.Configs.MayHideKeys()):
+		case fit.hashes == rule.hashes && !isUnnoted(rule.topic, fit.hiding):
 			b.Verdict.placement = rule.placement
 			return nil, galgo.CodeOK
 		case !fit.hashes.IsEmpty():
@@ -191,7 +204,7 @@ func (c *Conn) findMisplaced(ctx context.Context, s *Session, b *Batch) (*valida
 // It takes no Session, because a Query would keep that, and the one of each idempotent batch would then be allocated.
 func (c *Conn) settleKeys(ctx context.Context, by schema.Actor, view *metadata.View, rule keyRule, fit keyFit) bool {
 	t, own := rule.topic, c.Fork(c.Protocol) // Another goroutine of the connection may be reading.
-	k := metadata.KeySettlement{Stream: t.Stream, Topic: t.ID, CreatedAt: t.CreatedAt, Partitions: t.Partitions, Found: rule.hashes, Fitting: fit.hashes, Hidden: fit.hidden}
+	k := metadata.KeySettlement{Stream: t.Stream, Topic: t.ID, CreatedAt: t.CreatedAt, Partitions: t.Partitions, Found: rule.hashes, Fitting: fit.hashes, Hiding: fit.hiding}
 	c.waiter.Flush()
 	if !rule.settled {
 		if len(own.QueryNode(ctx, &Session{Actor: by}).awaitBarriers(t, nil)) > 0 {
@@ -204,7 +217,7 @@ func (c *Conn) settleKeys(ctx context.Context, by schema.Actor, view *metadata.V
 			k.Found = sample.Fitting
 		}
 	}
-	if fit.hidden && k.Found.Has(galgo.KeyHashIggy) {
+	if fit.hides() && k.Found.Has(galgo.KeyHashIggy) {
 		e, _ := entryOf(view, t.Stream, t.ID)
 		c.Warn("ordered queues run each job without a key alone in its partition, because Iggy's SDK does not send the key that it hashes; give each message the header galgo.key",
 			slog.String("topic", e.FullName()))
@@ -212,19 +225,33 @@ func (c *Conn) settleKeys(ctx context.Context, by schema.Actor, view *metadata.V
 	return own.proposeSettlement(ctx, k)
 }
 
-// lacksHiddenNote reports whether a batch could be the first of its topic that hides a key.
+// lacksHiddenNote reports whether a batch could be the first of its topic that hides a key in its way.
 func lacksHiddenNote(view *metadata.View, t *metadata.Topic, b *Batch) bool {
-	return b.mayHideKeys() && !t.Options.Configs.MayHideKeys() && view.Level().Has(schema.SettledKeys)
+	return isUnnoted(t, b.hiding()) && view.Level().Has(schema.SettledKeys)
+}
+
+// isUnnoted runs for each send of Iggy's SDKs, so it searches the configs once at most.
+func isUnnoted(t *metadata.Topic, h schema.Hiding) bool {
+	if h == schema.HiddenInCopies {
+		return t.Options.Configs.Hiding() != h
+	}
+	return h == schema.HiddenBySDK && !t.Options.Configs.MayHideKeys()
 }
 
 // noteHiddenKeys is for a topic that checks no keys. An ordered queue may take on its messages later, and they do not say who has
 // sent them.
 func (c *Conn) noteHiddenKeys(ctx context.Context, view *metadata.View, b *Batch) galgo.Code {
-	if !b.mayHideKeys() {
+	if b.hiding() == schema.NoHiding {
 		return galgo.CodeOK
 	}
 	t, err := view.Topic(galgo.NumericID(b.To.Stream), galgo.NumericID(b.To.Topic))
-	if err != nil || !lacksHiddenNote(view, t, b) {
+	if err != nil {
+		return galgo.CodeOK
+	}
+	if b.HashedFor != 0 && view.Level().Has(schema.SettledKeys) { // With its note, the topic is fenced for each resize.
+		b.Verdict.placement = t.Options.KeyMoves().Placement()
+	}
+	if !lacksHiddenNote(view, t, b) {
 		return galgo.CodeOK
 	}
 	hidden := false
@@ -235,20 +262,20 @@ func (c *Conn) noteHiddenKeys(ctx context.Context, view *metadata.View, b *Batch
 	switch {
 	case err != nil:
 		return galgo.CodeInvalidFormat
-	case hidden && !c.NoteHiddenKeys(ctx, t):
+	case hidden && !c.NoteHiddenKeys(ctx, t, b.hiding()):
 		return galgo.CodeTransientNotAccepted
 	}
 	return galgo.CodeOK
 }
 
-// NoteHiddenKeys reports whether it has given a topic schema.TopicConfigs.MayHideKeys. It checks no permission.
-func (c *Conn) NoteHiddenKeys(ctx context.Context, t *metadata.Topic) bool {
+// NoteHiddenKeys reports whether a topic has got the note of a kind of hiding, and still has its partitions. It checks no permission.
+func (c *Conn) NoteHiddenKeys(ctx context.Context, t *metadata.Topic, h schema.Hiding) bool {
 	all := schema.AllKeyHashes
-	k := metadata.KeySettlement{Stream: t.Stream, Topic: t.ID, CreatedAt: t.CreatedAt, Partitions: t.Partitions, Found: all, Fitting: all.FittingHidden(), Hidden: true}
+	k := metadata.KeySettlement{Stream: t.Stream, Topic: t.ID, CreatedAt: t.CreatedAt, Partitions: t.Partitions, Found: all, Fitting: all.FittingHidden(), Hiding: h}
 	c.waiter.Flush()
 	proposed := c.Fork(c.Protocol).proposeSettlement(ctx, k) // Another goroutine of the connection may be reading.
 	now, exists := c.present(t)
-	return proposed && exists && now.Options.Configs.MayHideKeys()
+	return proposed && exists && now.Partitions == t.Partitions && !isUnnoted(now, h)
 }
 
 // checkHashedFor refuses a batch whose hidden keys are placed for another number of partitions than its topic has.
@@ -282,9 +309,9 @@ func (r *keyRule) explain(topic string, fit *keyFit, origin KeyOrigin) string {
 	switch {
 	case fit.stray:
 		return fmt.Sprintf("topic %q has an ordered queue, and this dead letter may hide a key that was hashed for another number of partitions than %d", topic, count)
-	case fit.hidden && origin == KeysOfGalgo && hash != galgo.KeyHashIggy:
+	case fit.hides() && origin == KeysOfGalgo && hash != galgo.KeyHashIggy:
 		return fmt.Sprintf("topic %q has an ordered queue and keys with the hash %v, and hidden keys have the hash iggy; let that queue finish, and run galgo topic update %[1]s --key-hash iggy", topic, hash)
-	case fit.hidden && origin != KeysOfGalgo:
+	case fit.hides() && origin != KeysOfGalgo:
 		return fmt.Sprintf("topic %q has an ordered queue and keys with the hash %v, and this SDK has its own hash, and sends no key; use its HTTP transport, "+
 			"or name the partition by the topic's hash and give each message the header galgo.key", topic, hash)
 	}
@@ -303,7 +330,7 @@ func (r *keyRule) explain(topic string, fit *keyFit, origin KeyOrigin) string {
 		"has not noticed new partitions. Declare a partitioner of your own with galgo topic update %[1]s --key-hash custom", topic, hash, r.partition, count, remedy)
 }
 
-var overtakenByMove = &validation.Mismatch{Reason: "the topic has an ordered queue, and that was being created, or the partitions or the hash were being changed, while the batch was on its way; send it again"}
+var overtakenByMove = &validation.Mismatch{Reason: "the partitions or the hash of the topic were being changed, or an ordered queue was being created, while the batch was on its way; send it again"}
 
 // MismatchOf returns what explains the reply to a batch, if anything does.
 func (v *Verdict) MismatchOf(reply galgo.Code) *validation.Mismatch {

@@ -81,33 +81,3 @@ func (p *importedPartition) explainHiddenKeys(err error) error {
 	}
 	return withHint(err, "If their order does not matter, give --without "+withoutOrder+".")
 }
-
-// watchResizes notes when the topic's hidden keys have last moved, before the first is sent.
-func (m *importer) watchResizes(ctx context.Context) error {
-	if m.movedAt != nil {
-		return nil
-	}
-	at, err := m.lastMove(ctx)
-	m.movedAt = &at
-	return err
-}
-
-// checkNoResize covers the last batches. Only the topic of an ordered queue is fenced for a resize, so in another they may be stored after one.
-func (m *importer) checkNoResize(ctx context.Context) error {
-	if m.movedAt == nil {
-		return nil
-	}
-	at, err := m.lastMove(ctx)
-	if err != nil || at == *m.movedAt {
-		return err
-	}
-	return withHint(fmt.Errorf("the topic was resized during the import, and the hidden keys are placed for %d partitions, so an ordered queue would lose their order", len(m.partitions)), hintNewTopic)
-}
-
-func (m *importer) lastMove(ctx context.Context) (µs uint64, _ error) {
-	_, µs, err := m.topic.client.Admin().HiddenKeys(ctx, m.topic.stream, m.topic.topic)
-	if isHidden(err) { // A server without the call keeps no such note.
-		return 0, nil
-	}
-	return µs, err
-}

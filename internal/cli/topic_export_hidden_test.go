@@ -134,14 +134,14 @@ func TestImportOfHiddenKeysFailsAfterAResize(t *testing.T) {
 	whole := x.hide(2)
 	in, feed := io.Pipe()
 	wait := x.background(x.Context(), "topic import s to", in, io.Discard)
-	endMarker := strings.LastIndex(whole[:len(whole)-1], "\n") + 1
-	io.WriteString(feed, whole[:endMarker])
-	x.awaitImported(6)
+	lastMessage := strings.LastIndex(whole[:strings.LastIndex(whole[:len(whole)-1], "\n")], "\n") + 1
+	io.WriteString(feed, whole[:lastMessage])
+	x.awaitImported(5)
 	x.must("topic update s.to --partitions 3")
-	io.WriteString(feed, whole[endMarker:])
+	io.WriteString(feed, whole[lastMessage:])
 	feed.Close()
 	got := wait()
-	if got.status != int(ExitError) || !strings.Contains(got.stderr, "was resized during the import") {
+	if got.status != int(ExitError) || !strings.Contains(got.stderr, "placed for 2 partitions") || len(x.messages("to")) != 5 {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -111,7 +111,6 @@ type importer struct {
 	announced  []*messageline.Schema // those that must decode the next message
 	isExport   bool                  // the input has markers, and so says what its schemas mean if it can
 	hiding     *exportPlan           // of an export whose hidden keys must keep their order, or nil
-	movedAt    *uint64               // see watchResizes
 	merged     mergedKeys            // only with --by-key, for a compacted topic
 }
 
@@ -252,9 +251,6 @@ func (m *importer) read(ctx context.Context, name string, from io.Reader) error 
 	for i := 0; i < len(m.partitions) && err == nil; i++ {
 		err = m.partitions[i].stored.checkEnd()
 	}
-	if err == nil {
-		err = m.checkNoResize(ctx)
-	}
 	sent := m.progress.done - m.passed
 	if _, final := errors.AsType[*hinted](err); final {
 		return fmt.Errorf("%w\nthis run has imported %s", err, human.Count(sent, "message"))
@@ -293,7 +289,11 @@ func (m *importer) partitionOf(ctx context.Context, message inputMessage) (*impo
 		id %= n
 	}
 	if id >= n {
-		return nil, fmt.Errorf("line %d: %w; galgo partition create adds partitions, --by-key places messages by their keys, and --partition sends all messages to one partition", message.number, m.topic.withPartition(id).noPartition(n))
+		remedies := "galgo partition create adds partitions, --by-key places messages by their keys, and --partition sends all messages to one partition"
+		if m.hiding != nil {
+			remedies = fmt.Sprintf("keys may be hidden, so import into %d partitions, or with --by-key into a number that divides that", len(m.hiding.Partitions))
+		}
+		return nil, fmt.Errorf("line %d: %w; %s", message.number, m.topic.withPartition(id).noPartition(n), remedies)
 	}
 	return &m.partitions[id], m.checkHiddenKey(&message, id)
 }
@@ -316,11 +316,10 @@ func (m *importer) add(ctx context.Context, p *importedPartition, message inputM
 	}
 	p.hold(message)
 	m.held += sizeInBatch(message.Message)
-	if !m.mayHideKey(&message) {
-		return nil
+	if m.mayHideKey(&message) {
+		p.hashedFor = uint32(len(m.partitions))
 	}
-	p.hashedFor = uint32(len(m.partitions))
-	return m.watchResizes(ctx)
+	return nil
 }
 
 func (m *importer) sendAll(ctx context.Context) error {

@@ -10,6 +10,7 @@ import (
 
 // A change that moves keys must not pass an unfinished job, and only the partitions know those. So that none arrives between the
 // question and the change, the topic is fenced first, and the change takes effect only while it is; see schema.MoveStep.
+// Nor must a resize pass a batch with copies of hidden keys, which would then count as placed for the new number of partitions.
 
 // NeedsFence reports whether a change to a number of partitions and a hash does.
 func (v *View) NeedsFence(t *Topic, partitions uint32, hash galgo.KeyHash) bool {
@@ -17,7 +18,10 @@ func (v *View) NeedsFence(t *Topic, partitions uint32, hash galgo.KeyHash) bool 
 }
 
 func (s *state) needsFence(t *Topic, partitions uint32, hash galgo.KeyHash) bool {
-	return s.checksKeys(t) && (partitions != t.Partitions || hash != t.Options.KeyHash && hash != galgo.KeyHashCustom)
+	if partitions != t.Partitions {
+		return s.checksKeys(t) || t.Options.Configs.Hiding() == schema.HiddenInCopies
+	}
+	return s.checksKeys(t) && hash != t.Options.KeyHash && hash != galgo.KeyHashCustom
 }
 
 func (s *state) lacksFence(t *Topic, partitions uint32, hash galgo.KeyHash) bool {
@@ -65,7 +69,7 @@ func (c *catalog) countClosed(old, t *Topic) {
 // GuardsAnyKeys reports whether GuardsKeys may hold for some topic. Every send asks, so it looks nothing up.
 func (v *View) GuardsAnyKeys() bool { return v.s.catalog.closed > 0 || v.s.queues.AnyOrdered() }
 
-// GuardsKeys reports whether a topic checks keys, or is closed for the ordered queue with which it will.
+// GuardsKeys reports whether a topic checks keys, or is closed for a change.
 func (v *View) GuardsKeys(t *Topic) bool {
 	return v.s.checksKeys(t) || v.s.catalog.closed > 0 && t.isClosed()
 }

@@ -50,3 +50,26 @@ func TestKeysOfAnOrderedQueueMoveOnlyAtAFence(t *testing.T) {
 		t.Errorf("the topic ends with %+v", got)
 	}
 }
+
+func TestATopicWithCopiesOfHiddenKeysIsResizedOnlyAtAFence(t *testing.T) {
+	r := newQueueRig(t)
+	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{Level: schema.Level7, ID: ClusterID{9}, Founders: testNodes(1)}.Encode()})
+	topic := func() *Topic { return r.topic(id(0), id(0)) }
+	growsAfter := func(h schema.Hiding) bool {
+		all, had := schema.AllKeyHashes, topic().Partitions
+		r.apply(Input{Operation: schema.OperationSettleKeys, Body: KeySettlement{CreatedAt: topic().CreatedAt, Partitions: had, Found: all, Fitting: all, Hiding: h}.Encode()})
+		r.m = restored(t, r.m)
+		r.as(clientID(r.admin.Born), schema.OperationCreatePartitions, partitionsBody(id(0), id(0), 1))
+		return topic().Partitions > had
+	}
+	if !growsAfter(schema.HiddenBySDK) {
+		t.Error("the sends of an SDK make it need a fence")
+	}
+	if growsAfter(schema.HiddenInCopies) || growsAfter(schema.HiddenBySDK) {
+		t.Error("it grows without a fence")
+	}
+	r.apply(Input{Operation: schema.OperationStepKeyMove, Body: KeyMoveStep{CreatedAt: topic().CreatedAt, To: schema.MoveFenced}.Encode()})
+	if !growsAfter(schema.HiddenInCopies) || topic().isClosed() {
+		t.Errorf("at a fence it ends with %d partitions and %+v", topic().Partitions, topic().Options.KeyMoves())
+	}
+}

@@ -9,7 +9,7 @@ import (
 )
 
 // KeySettlement is the body of schema.OperationSettleKeys. A node proposes it before it stores a batch that rules out a hash,
-// or is the first that may hide a key.
+// or is the first that may hide a key in its way.
 // The settled hashes only shrink, so a node with an older view accepts no batch that a newer one would refuse. Repeating it
 // does no harm.
 //
@@ -21,27 +21,30 @@ import (
 //	 17     4  partitions  as seen
 //	 21     1  found       the hashes of the keys that the topic has; it counts only if none are settled
 //	 22     1  fitting     those of the batch; it counts only if it leaves one
-//	 23     1  hidden      1 if the batch may hide a key; it counts unless the topic would refuse the batch
+//	 23     1  hiding      a schema.Hiding; it counts unless the topic would refuse the batch
 type KeySettlement struct {
 	Stream, Topic  uint32
 	CreatedAt      uint64
 	Partitions     uint32
 	Found, Fitting schema.KeyHashes
-	Hidden         bool
+	Hiding         schema.Hiding
 }
 
 func (k KeySettlement) Encode() []byte {
 	b := le.AppendUint32(le.AppendUint32([]byte{stored.BodyVersion}, k.Stream), k.Topic)
-	return stored.AppendBool(append(le.AppendUint32(le.AppendUint64(b, k.CreatedAt), k.Partitions), uint8(k.Found), uint8(k.Fitting)), k.Hidden)
+	return append(le.AppendUint32(le.AppendUint64(b, k.CreatedAt), k.Partitions), uint8(k.Found), uint8(k.Fitting), uint8(k.Hiding))
 }
 
 // DecodeKeySettlement reads the body of schema.OperationSettleKeys.
 func DecodeKeySettlement(body []byte) (KeySettlement, error) {
 	r := stored.NewReader("settle keys body", body)
 	r.Version(stored.BodyVersion)
-	k := KeySettlement{r.Uint32(), r.Uint32(), r.Uint64(), r.Uint32(), schema.KeyHashes(r.Uint8()), schema.KeyHashes(r.Uint8()), r.Bool()}
+	k := KeySettlement{r.Uint32(), r.Uint32(), r.Uint64(), r.Uint32(), schema.KeyHashes(r.Uint8()), schema.KeyHashes(r.Uint8()), schema.Hiding(r.Uint8())}
 	if k.Found.IsEmpty() || (k.Found|k.Fitting)&^schema.AllKeyHashes != 0 {
 		r.Fail(stored.ErrCorrupt, "invalid sets of hashes %d and %d", k.Found, k.Fitting)
+	}
+	if k.Hiding > schema.HiddenInCopies {
+		r.Fail(stored.ErrCorrupt, "invalid kind of hiding %d", k.Hiding)
 	}
 	return k, r.End()
 }
@@ -75,8 +78,8 @@ func (s *state) settleKeys(k KeySettlement) Output {
 		fits = hashes&k.Fitting != 0
 		options = options.WithSettledHashes(cmp.Or(hashes&k.Fitting, hashes))
 	}
-	if k.Hidden && fits {
-		options = options.WithHiddenKeys()
+	if fits {
+		options = options.WithHiding(k.Hiding)
 	}
 	if options != old.Options {
 		done.Changes = s.replaceOptions(old, options)

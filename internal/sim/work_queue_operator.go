@@ -92,7 +92,7 @@ func (o *queueOperator) create(name string) {
 	var err error
 	d := queues.Definition{Name: name, Start: queues.Start{Latest: oneIn(o.rng, 4)}, Patch: o.drawSettings()}
 	if o.hasControls() && o.conn.View().Level().Has(schema.SettledKeys) && oneIn(o.rng, 2) {
-		o.conn.NoteHiddenKeys(o.ctx, o.topic) // The producers stand for Iggy's SDKs.
+		o.conn.NoteHiddenKeys(o.ctx, o.topic, schema.HiddenBySDK) // The producers stand for Iggy's SDKs.
 	}
 	if o.source.Queue, err = o.conn.CreateQueue(o.ctx, &o.identity, o.topic, d); err == nil {
 		o.apply(o.change(o.source))

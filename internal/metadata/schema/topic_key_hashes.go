@@ -97,6 +97,42 @@ func (o TopicOptions) WithHiddenKeys() TopicOptions {
 	return o
 }
 
+// Hiding says how keys that nobody has sent get into a topic. Each kind demands all that the ones before it do. The numbers are stored.
+type Hiding uint8
+
+const (
+	NoHiding Hiding = iota
+	// HiddenBySDK is MayHideKeys.
+	HiddenBySDK
+	// HiddenInCopies also says for how many partitions the keys are placed, so no resize may pass their batch; see MoveStep.
+	HiddenInCopies
+)
+
+// hiddenInCopies is the value of noteHiddenKeys for HiddenInCopies. It takes no more room than "true".
+const hiddenInCopies = "copy"
+
+// Hiding returns the highest kind that a topic has had.
+func (k TopicConfigs) Hiding() Hiding {
+	switch {
+	case !k.MayHideKeys():
+		return NoHiding
+	case strings.Contains(string(k), noteHiddenKeys+"="+hiddenInCopies):
+		return HiddenInCopies
+	}
+	return HiddenBySDK
+}
+
+// WithHiding returns options whose Hiding is at least h.
+func (o TopicOptions) WithHiding(h Hiding) TopicOptions {
+	switch h {
+	case HiddenBySDK:
+		return o.WithHiddenKeys()
+	case HiddenInCopies:
+		o.Configs = o.Configs.with(noteHiddenKeys, hiddenInCopies).withRoom()
+	}
+	return o
+}
+
 // HiddenKeysMovedAt returns the time in µs at which another number of partitions has last moved hidden keys, or 0.
 func (o *TopicOptions) HiddenKeysMovedAt() uint64 {
 	at, _ := strconv.ParseUint(o.Configs.Get(noteResized), 10, 64) // Only the server writes notes.

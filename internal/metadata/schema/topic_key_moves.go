@@ -32,6 +32,9 @@ func (m KeyMoves) At(step MoveStep) KeyMoves {
 	return KeyMoves{m.Fences, step}
 }
 
+// Placement returns the partition.SendRequest.Placement of a batch that is checked in this state.
+func (m KeyMoves) Placement() uint32 { return m.Fences + 1 }
+
 // KeyMoves returns the state of a topic.
 func (o *TopicOptions) KeyMoves() (m KeyMoves) {
 	fences, step, noted := strings.Cut(o.Configs.Get(noteKeyMoves), "/")

@@ -27,7 +27,7 @@ const (
 	noteMirrorTier = notePrefix + "mirror.tier"
 	// noteKeyHashes has, from Level7 on, the KeyHashes that are settled, as a decimal number.
 	noteKeyHashes = notePrefix + "key.hashes"
-	// noteHiddenKeys is set, from Level7 on, in a topic that MayHideKeys.
+	// noteHiddenKeys is set, from Level7 on, in a topic that MayHideKeys. Its value gives the Hiding.
 	noteHiddenKeys = notePrefix + "key.hidden"
 	// noteKeyMoves has, from Level7 on, the two numbers of KeyMoves, with a slash between them.
 	noteKeyMoves = notePrefix + "key.moves"
