@@ -86,7 +86,12 @@ func (o TopicOptions) WithoutSettledHashes() TopicOptions {
 // MayHideKeys reports whether a topic may have messages whose keys one of Iggy's SDKs has hashed and not sent. In any other topic,
 // a message without a key has never had one. Each send of those SDKs asks, so it does not parse the configs.
 func (k TopicConfigs) MayHideKeys() bool {
-	return strings.Contains(string(k), noteHiddenKeys+"=")
+	return k.hasLine("\n" + noteHiddenKeys + "=")
+}
+
+// hasLine reports whether a line begins with a text, which is given behind a line break. Within a line, a user may have written it.
+func (k TopicConfigs) hasLine(start string) bool {
+	return strings.HasPrefix(string(k), start[1:]) || strings.Contains(string(k), start)
 }
 
 // WithHiddenKeys returns options with MayHideKeys. Nothing undoes that, because a queue can go back to any message.
@@ -116,7 +121,7 @@ func (k TopicConfigs) Hiding() Hiding {
 	switch {
 	case !k.MayHideKeys():
 		return NoHiding
-	case strings.Contains(string(k), noteHiddenKeys+"="+hiddenInCopies):
+	case k.hasLine("\n" + noteHiddenKeys + "=" + hiddenInCopies):
 		return HiddenInCopies
 	}
 	return HiddenBySDK

@@ -23,3 +23,14 @@ func TestSettledHashesSurviveTheirEncoding(t *testing.T) {
 		}
 	}
 }
+
+func TestTheValueOfAConfigIsNoNote(t *testing.T) {
+	for _, configs := range []map[string]string{nil, {"cleanup.policy": "delete"}, {"message.format.version": noteHiddenKeys + "=" + hiddenInCopies}} {
+		for _, h := range []Hiding{NoHiding, HiddenBySDK, HiddenInCopies} {
+			got := TopicOptions{Configs: NewTopicConfigs(configs)}.WithHiding(h).Configs
+			if got.Hiding() != h {
+				t.Errorf("%q has the hiding %d, want %d", got, got.Hiding(), h)
+			}
+		}
+	}
+}
