@@ -1,5 +1,7 @@
 package space
 
+import "math"
+
 // Claim is the room that a long piece of work has yet to write. Without it, each of several would find enough, and all would
 // stop at the watermark. A Claim of a nil Manager always fits.
 type Claim struct {
@@ -20,7 +22,7 @@ func (c *Claim) Take(n uint64) error {
 	free, kept, limited := c.m.roomFor(c.use)
 	c.m.claiming.Lock()
 	defer c.m.claiming.Unlock()
-	others := c.others()
+	others := c.others(free - min(free, kept))
 	if limited && free < n+kept+others {
 		return noSpace(n+others, kept, free)
 	}
@@ -36,7 +38,9 @@ func (c *Claim) Lacking(n uint64) uint64 {
 	if !limited {
 		return 0
 	}
-	needed := n + kept + c.Others()
+	c.m.claiming.Lock()
+	defer c.m.claiming.Unlock()
+	needed := n + kept + c.others(free-min(free, kept))
 	return needed - min(free, needed)
 }
 
@@ -47,15 +51,20 @@ func (c *Claim) Others() uint64 {
 	}
 	c.m.claiming.Lock()
 	defer c.m.claiming.Unlock()
-	return c.others()
+	return c.others(math.MaxUint64)
 }
 
-// others leaves out the less urgent uses, so that a copy never keeps work from freeing the disk.
-func (c *Claim) others() (bytes uint64) {
+// others leaves out the less urgent uses, so that a copy never keeps work from freeing the disk. Claims that producers have left
+// too little room for count as none. They will not be met anyway, and may take hours to find that out.
+func (c *Claim) others(room uint64) (bytes uint64) {
 	for _, claimed := range c.m.claimed[c.use:] {
 		bytes += claimed
 	}
-	return bytes - c.bytes
+	bytes -= c.bytes
+	if bytes > room {
+		return 0
+	}
+	return bytes
 }
 
 func (c *Claim) set(n uint64) { c.m.claimed[c.use], c.bytes = c.m.claimed[c.use]-c.bytes+n, n }

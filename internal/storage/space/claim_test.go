@@ -25,9 +25,11 @@ func TestClaimsShareTheFreeSpace(t *testing.T) {
 	want("when the other has written", second, 401, 1)
 	urgent := m.NewClaim(Freeing)
 	want("work that frees space", urgent, free-mark/5, 0)
-	want("beside such work", second, 1, free-mark/5-399)
+	want("beside claims that cannot be met", second, 1, 0)
+	urgent.Wrote(free - mark/5 - 50)
+	want("beside work that frees space", second, 351, 1)
 	urgent.End()
 	first.End()
-	want("after its end", first, 500, 0)
+	want("after its end", first, 499, 0)
 	want("when the others have ended", second, 500, 0)
 }
