@@ -143,7 +143,7 @@ func (d *dispatcher) repeatBarrier(ctx context.Context, timeout error, try func(
 }
 
 // AwaitSends returns when this client's polls see every batch that the partitions of a topic have received, from any client.
-// Any permission on the topic is enough.
+// It needs the permission to send.
 func (c *Client) AwaitSends(ctx context.Context, stream, topic galgo.Identifier) error {
 	call := describe("wait for the sends to", stream, "/", topic)
 	timeout := &Error{Call: call, Err: galgo.Errorf(galgo.CodeTransientNotAccepted, "the primary of a partition does not respond; see galgo cluster status")}
@@ -157,6 +157,9 @@ func (c *Client) AwaitSends(ctx context.Context, stream, topic galgo.Identifier)
 			a, err := c.do(ctx, c.calls.newCall(call, wire.CommandBarrier, r))
 			return len(a.payload) == 0, err
 		})
+	}
+	if isUnsupported(err) {
+		return &Error{Call: call, Err: galgo.Errorf(galgo.CodeFeatureUnavailable, "the server cannot wait for the batches that it holds back; upgrade it first")}
 	}
 	return err
 }

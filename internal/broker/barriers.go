@@ -15,13 +15,18 @@ import (
 const barrierTimeout = 2 * time.Second
 
 // Barrier makes the later reads of this node include what partitions have stored, such as the sends on a client's side
-// connections. ok is false if a partition has not responded in time. Any permission on the topic is enough.
+// connections. ok is false if a partition has not responded in time. Any permission on the topic is enough, but
+// only a sender may wait for held batches, because that can lift a fence as a send does.
 func (q *Query) Barrier(stream, topic galgo.Identifier, partitions []uint32, barrier partition.ReadBarrier) (ok bool, _ galgo.Code) {
 	e, code := FindTopic(q.view, q.by, stream, topic)
 	if code != galgo.CodeOK {
 		return false, code
 	}
-	if barrier.AfterQueued && !q.conn.awaitHeldBatches(q.ctx, e.Topic) {
+	switch {
+	case !barrier.AfterQueued:
+	case !q.view.Allows(q.by.Actor, metadata.RuleSend, e.Topic.Stream, e.Topic.ID):
+		return false, galgo.CodeUnauthorized
+	case !q.conn.awaitHeldBatches(q.ctx, e.Topic):
 		return false, galgo.CodeOK
 	}
 	return len(q.passBarriers(e.Topic, partitions, barrier)) == 0, galgo.CodeOK

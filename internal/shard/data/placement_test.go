@@ -120,7 +120,7 @@ func TestALateBatchKeepsItsPlaceAndLetsBarriersPass(t *testing.T) {
 // awaitQueued returns where a barrier that overtakes nothing will leave the offset that is visible behind it.
 func awaitQueued(t *testing.T, d *Shard) (visible *uint64) {
 	visible = new(uint64)
-	d.Confirm(partition.WriteHeader{Group: 1}, partition.ReadBarrier{AfterQueued: true}, nil, func(r partition.OffsetReply) {
+	d.Confirm(partition.WriteHeader{Group: 1, Client: galgo.ClientID{2}}, partition.ReadBarrier{AfterQueued: true}, nil, func(r partition.OffsetReply) {
 		if r.Code != galgo.CodeOK {
 			t.Errorf("the barrier gets %v", r.Code)
 		}
@@ -145,13 +145,14 @@ func TestABarrierCanWaitBehindALateBatch(t *testing.T) {
 func TestABarrierCanWaitBehindSlowedProducers(t *testing.T) {
 	c, d := slowedCluster(t)
 	var last uint64
-	for range 10 {
+	for range d.groups.queueMax {
 		d.Send(partition.SendRequest{Group: 1, Client: galgo.ClientID{1}, Batch: record(10)}, func(r partition.SendReply) { last = r.Base })
 	}
-	visible := awaitQueued(t, d)
+	visible, overtaken := awaitQueued(t, d), false
+	d.Confirm(partition.WriteHeader{Group: 1, Client: galgo.ClientID{2}}, partition.ReadBarrier{}, nil, func(partition.OffsetReply) { overtaken = *visible == 0 })
 	c.run(4 * idleElection)
-	if last == 0 || *visible != last+1 {
-		t.Errorf("%d messages are behind it, and the last batch has offset %d", *visible, last)
+	if last == 0 || *visible != last+1 || !overtaken {
+		t.Errorf("%d messages are behind it, and the last batch has offset %d; it lets others pass: %t", *visible, last, overtaken)
 	}
 }
 

@@ -27,11 +27,15 @@ const (
 
 // orderAs gives the request the place of a read barrier.
 func (r *queuedRequest) orderAs(b partition.ReadBarrier) {
+	r.isReadBarrier = true
 	if b.AfterQueued {
 		r.kind = lateRequest
-		return
 	}
-	r.passesLate = r.client.IsZero()
+}
+
+// passesLateSends reports whether the request may be a barrier of the change for which lateSends holds a send.
+func (r queuedRequest) passesLateSends() bool {
+	return r.isReadBarrier && r.kind == plainRequest && r.client.IsZero()
 }
 
 // isPaced reports whether flow control may hold the request back.
@@ -42,7 +46,7 @@ func (r *queuedRequest) isPaced() bool {
 // follows reports whether the request must stay behind an earlier one. A partition remembers the ends of transactions for less
 // time than a send may wait, and refuses the batches that it can no longer tell from late ones.
 func (r *queuedRequest) follows(earlier queuedRequest) bool {
-	return earlier.client == r.client || earlier.transactional && r.transactional
+	return earlier.client == r.client && !earlier.isReadBarrier || earlier.transactional && r.transactional
 }
 
 // selectNext reports whether a request may be proposed now, and moves it to the front of the queue, which must not be empty.
@@ -64,7 +68,7 @@ func (g *dataGroup) selectNext() bool {
 // findOvertaker returns the index of the first request that may pass the waiting ones, or -1.
 func (g *dataGroup) findOvertaker() int {
 	if g.awaitsKeys { // The send waits for a change that waits for this.
-		at := slices.IndexFunc(g.queue, func(r queuedRequest) bool { return r.passesLate })
+		at := slices.IndexFunc(g.queue, queuedRequest.passesLateSends)
 		if at >= 0 {
 			return at
 		}

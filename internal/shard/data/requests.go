@@ -21,7 +21,7 @@ type queuedRequest struct {
 	refuse        func(galgo.Code)
 	afterPins     bool // admit must see all that earlier ops pin, so it waits until they are applied
 	endsCopy      bool // a copy cannot take it; see Histories.endCopy
-	passesLate    bool // a read barrier of no client; see lateSends
+	isReadBarrier bool
 	transactional bool // a batch of a transaction, or its end
 	kind          requestKind
 	client        galgo.ClientID // zero for the ops that a primary proposes by itself
