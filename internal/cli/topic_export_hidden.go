@@ -79,5 +79,5 @@ func (p *importedPartition) explainHiddenKeys(err error) error {
 	if p.hashedFor == 0 || code != galgo.CodeKeyMisplaced {
 		return err
 	}
-	return withHint(err, "If their order does not matter, give --without "+withoutOrder+".")
+	return withHint(err, "If their order does not matter, --resume --without "+withoutOrder+" completes the import.")
 }

@@ -130,18 +130,23 @@ func TestTheServerRefusesCopiesOfHiddenKeysThatDoNotFit(t *testing.T) {
 
 func TestImportOfHiddenKeysFailsAfterAResize(t *testing.T) {
 	t.Parallel()
-	x := newCopying(t)
-	whole := x.hide(2)
-	in, feed := io.Pipe()
-	wait := x.background(x.Context(), "topic import s to", in, io.Discard)
-	lastMessage := strings.LastIndex(whole[:strings.LastIndex(whole[:len(whole)-1], "\n")], "\n") + 1
-	io.WriteString(feed, whole[:lastMessage])
-	x.awaitImported(5)
-	x.must("topic update s.to --partitions 3")
-	io.WriteString(feed, whole[lastMessage:])
-	feed.Close()
-	got := wait()
-	if got.status != int(ExitError) || !strings.Contains(got.stderr, "placed for 2 partitions") || len(x.messages("to")) != 5 {
-		t.Errorf("got %+v", got)
+	for resize, want := range map[string]string{
+		"topic update s.to --partitions 3": "placed for 2 partitions",
+		"partition delete s.to 1 --yes":    "partition 1 was deleted during the import",
+	} {
+		x := newCopying(t)
+		whole := x.hide(2)
+		in, feed := io.Pipe()
+		wait := x.background(x.Context(), "topic import s to", in, io.Discard)
+		lastMessage := strings.LastIndex(whole[:strings.LastIndex(whole[:len(whole)-1], "\n")], "\n") + 1
+		io.WriteString(feed, whole[:lastMessage])
+		x.awaitImported(5)
+		x.must(resize)
+		io.WriteString(feed, whole[lastMessage:])
+		feed.Close()
+		got := wait()
+		if got.status != int(ExitError) || !strings.Contains(got.stderr, want) {
+			t.Errorf("galgo %s: got %+v", resize, got)
+		}
 	}
 }

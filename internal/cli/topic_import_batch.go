@@ -56,6 +56,9 @@ func (p *importedPartition) send(ctx context.Context, done *progressLines) error
 		return nil
 	}
 	placement, err := p.client.CopyHiddenKeys(ctx, p.stream, p.topic, p.partition, p.hashedFor, p.batch)
+	if err != nil && p.isGone(ctx, err) {
+		return withHint(fmt.Errorf("partition %d was deleted during the import, with the messages that it had got", p.partition), hintNewTopic)
+	}
 	if err != nil {
 		return fmt.Errorf("messages from line %d on: %w", p.first.number, p.explainHiddenKeys(explainLargeBatch(err, p.bytes)))
 	}
@@ -66,6 +69,16 @@ func (p *importedPartition) send(ctx context.Context, done *progressLines) error
 	p.next, p.begun = placement.BaseOffset+uint64(len(p.batch)), true
 	p.batch, p.first, p.bytes, p.hashedFor = nil, inputMessage{}, 0, 0
 	return nil
+}
+
+// isGone reports whether a send has failed because the topic no longer has the partition.
+func (p *importedPartition) isGone(ctx context.Context, err error) bool {
+	code, _ := galgo.CodeOf(err)
+	if code != galgo.CodeResourceNotFound && code != galgo.CodePartitionNotFound {
+		return false
+	}
+	t, err := p.client.FindTopicIn(ctx, p.stream, p.topic)
+	return err == nil && p.partition >= t.Partitions
 }
 
 // checkBaseOffset checks the messages between the previous batch and this one, which was stored at
