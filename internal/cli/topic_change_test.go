@@ -153,12 +153,15 @@ func TestTheForecastOfASegmentThatIsTooLarge(t *testing.T) {
 	produce(60)
 	want("-m 4MiB", client.TopicChangeEffect{KeepsLess: true, Stored: 60})
 	want("--set retention.bytes=1MiB", client.TopicChangeEffect{KeepsLess: true, Stored: 60, OnceDisplaced: 60})
+	must(t, environ, "group create shop.t lagging")
+	want("-m 2MiB --keep-unread", client.TopicChangeEffect{KeepsLess: true, Stored: 60, OnceDisplaced: 60}) // A read would free nothing.
 	said := must(t, environ, "topic update shop.t -m 2MiB").stderr
-	if !strings.Contains(said, "up to 60 of 60 stored messages of shop.t once new messages have filled the limit") {
+	if !strings.Contains(said, "up to 60 of 60 stored messages of shop.t once their segment is sealed and enough newer messages follow it") {
 		t.Errorf("it says %q", said)
 	}
 	produce(1)
-	want("-m 1MiB", client.TopicChangeEffect{KeepsLess: true, Stored: 61}) // The present limit takes the sealed segment anyway.
+	want("-m 1MiB", client.TopicChangeEffect{KeepsLess: true, Stored: 61, OnceDisplaced: 60})
+	want("--retention 1d", client.TopicChangeEffect{KeepsLess: true, Stored: 61}) // The present size takes them as soon.
 	want("--set retention.bytes=4MiB", client.TopicChangeEffect{Stored: 61})
 	produce(29)
 	awaitStored(t, environ, 30)

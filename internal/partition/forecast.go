@@ -39,7 +39,9 @@ func (m *Machine) Foresee(from, to Retention) (f Forecast, pass Cleaning) {
 		f.AtMost = mayBePinned > 0
 	}
 	kept := max(first, below)
-	f.Displaced = m.log.messagesBetween(max(kept, before.displaced(first)), after.displaced(kept))
+	if to.Keep < from.Keep || after.displaced(kept) > before.displaced(first) { // Otherwise they would go as soon without the change.
+		f.Displaced = m.log.messagesBetween(kept, after.displaced(kept))
+	}
 	if to.Compaction.Enabled {
 		pass = after.wholePass(kept)
 	}

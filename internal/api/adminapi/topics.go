@@ -106,7 +106,7 @@ func (e TopicChangeEffect) Describe(of string) string {
 		}
 	}
 	later(e.OnceRead, "once they are read")
-	later(e.OnceDisplaced, "once new messages have filled the limit, and no sooner, because their segment goes only whole")
+	later(e.OnceDisplaced, "once their segment is sealed and enough newer messages follow it")
 	text := strings.Join(parts, ", and ")
 	if e.MayTakeJobs {
 		text += ", perhaps also jobs that a queue has not finished"

@@ -181,7 +181,6 @@ func (e Editor) foresee(t *metadata.Topic, change *metadata.TopicAlteration) adm
 	f, stored := q.Foresee(t, change)
 	effect := adminapi.TopicChangeEffect{
 		KeepsLess: q.View().KeepsLess(change), Stored: stored, Deleted: f.Limited + f.Compacted, ByCompaction: f.Compacted, AtMost: f.AtMost,
-		OnceDisplaced: f.Displaced,
 	}
 	partitions := change.Partitions + change.Added
 	keeps := change.To.Limits(partitions, e.Conn.Options().Topics.KeepUnread).KeepUnread
@@ -189,9 +188,9 @@ func (e Editor) foresee(t *metadata.Topic, change *metadata.TopicAlteration) adm
 		read := *change
 		read.From, read.To = e.withoutHolds(read.From, change.Partitions), e.withoutHolds(read.To, partitions)
 		all, _ := q.Foresee(t, &read)
-		beyond := all.Limited + all.Displaced
-		effect.OnceRead = beyond - min(beyond, f.Limited+f.Displaced)
+		effect.OnceRead, f.Displaced = all.Limited-min(all.Limited, f.Limited), all.Displaced
 	}
+	effect.OnceDisplaced = min(f.Displaced, stored-effect.Deleted) // Compaction may have counted them too.
 	effect.MayTakeJobs = (f.Compacted > 0 || f.Limited+f.Displaced > 0 && !keeps) && q.HasUnfinishedJobs(t)
 	return effect
 }

@@ -11,7 +11,7 @@ import { Notice } from './notice.js';
  */
 const laterLosses = (effect) => [
   { messages: effect.deleted_once_read, when: 'once they are read' },
-  { messages: effect.deleted_once_displaced, when: 'once new messages have filled the limit' },
+  { messages: effect.deleted_once_displaced, when: 'once their segment is sealed and enough newer messages follow it' },
 ].filter((loss) => loss.messages > 0);
 
 /** @param {ChangeEffect} effect */
