@@ -30,7 +30,7 @@ func TestGoldenWrites(t *testing.T) {
 		{header, partition.Fence{Key: 8, OwnerEpoch: 10}, 6, layout(2, 8, 0, 0, 10)},
 		{guarded, partition.DeleteRecords{Below: 9}, 16, layout(0, 0, 9, 0, 0) + u64(11)},
 		{header, partition.ReadBarrier{}, 17, layout(0, 0, 0, 0, 0)},
-		{header, partition.ReadBarrier{AfterQueued: true}, 17, layout(0, 0, 0, 1, 0)},
+		{header, partition.ReadBarrier{AfterQueued: true}, 17, layout(0, 0, 0, 2, 0)},
 		{header, partition.TransactionEnd{Begun: 8, Decided: 9, Committed: true}, 18, layout(0, 0, 0, 0, 0) + u64(8) + u64(9) + "\x01"},
 	} {
 		subject, _ := wireFormOf(c.body)
