@@ -9,10 +9,11 @@ import { Notice } from './notice.js';
  * The messages that would go later, and when.
  * @param {ChangeEffect} effect
  */
-const laterLosses = (effect) => [
-  { messages: effect.deleted_once_read, when: 'once they are read' },
-  { messages: effect.deleted_once_displaced, when: 'once their segment is sealed and enough newer messages follow it' },
-].filter((loss) => loss.messages > 0);
+const laterLosses = (effect) =>
+  [
+    { messages: effect.deleted_once_read, when: 'once they are read' },
+    { messages: effect.deleted_once_displaced, when: 'once their segment is sealed and enough newer messages follow it' },
+  ].filter((loss) => loss.messages > 0);
 
 /** @param {ChangeEffect} effect */
 const deletesNow = (effect) => effect.deleted_messages > 0 || effect.deleted_at_most;
@@ -26,7 +27,9 @@ function titleOf(effect) {
   if (deleted > 0) return `This deletes ${atMost ? 'up to ' : ''}${number(deleted)} of ${count(stored, 'stored message')}`;
   if (atMost) return 'This may delete messages that cannot be counted now';
   const [first] = laterLosses(effect);
-  return first ? `This deletes up to ${number(first.messages)} of ${count(stored, 'stored message')} ${first.when}` : 'This deletes no stored message';
+  return first
+    ? `This deletes up to ${number(first.messages)} of ${count(stored, 'stored message')} ${first.when}`
+    : 'This deletes no stored message';
 }
 
 /** @param {{effect: ChangeEffect}} props */
