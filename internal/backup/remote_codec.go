@@ -65,20 +65,23 @@ const (
 	statePresent
 	stateWithUploads // only as it is encoded
 	stateThinned     // likewise
+	stateShrunk      // likewise
 )
 
 // remoteState is what a backup needs of a partition.Export, without the batches.
 //
 //	size  field
 //	   9  thinned   from level 7, only if it is not 0: a byte 4, and the offset as u64
-//	   1  status    0 the node cannot give it; 1 the replica has yet to reach its mark; 2 the state follows; 3 with uploads
+//	   1  status    0 the node cannot give it; 1 the replica has yet to reach its mark; 2 the state follows; 3 with uploads;
+//	                5, from level 7, with uploads and shrinkages
 //	  32  counters  purge generation, first offset, next offset, time of the last batch: u64 each
 //	   4  segments  count
 //	   4  offsets   count
 //	      segments  each: base, last offset, bytes, edition, removed messages: u64 each; sealed u8
 //	      offsets   each: consumer kind u8, key u32, offset u64
 //	      transactions  as partition.TransactionState.Append says
-//	      uploads   only with status 3; for each segment: time, indexed: u64 each; entries u32; its upload, or zeros: 72 bytes
+//	      uploads   only with status 3 or 5; for each segment: time, indexed: u64 each; entries u32; its upload, or zeros: 72 bytes
+//	      shrinkages  only with status 5; u64 for each segment
 type remoteState struct {
 	status   uint8
 	manifest partition.Manifest
@@ -113,7 +116,11 @@ func (s *remoteState) append(b []byte) []byte {
 	}
 	m := &s.manifest
 	uploads := m.HasUploads()
-	if uploads {
+	shrunk := uploads && (&partition.Manifest{Segments: m.Segments}).HasShrinkage() // A restore counts it again in the batches that it reads.
+	switch {
+	case shrunk:
+		b[len(b)-1] = stateShrunk
+	case uploads:
 		b[len(b)-1] = stateWithUploads
 	}
 	b = appendAll(b, m.Generation, s.first, m.Next, m.Time)
@@ -132,6 +139,9 @@ func (s *remoteState) append(b []byte) []byte {
 		e := &m.Segments[i]
 		b = e.Upload.Append(le.AppendUint32(appendAll(b, e.Time, e.Indexed), e.Entries))
 	}
+	for i := 0; shrunk && i < len(m.Segments); i++ {
+		b = le.AppendUint64(b, m.Segments[i].Shrinkage)
+	}
 	return b
 }
 
@@ -143,12 +153,17 @@ func decodeStates(b []byte) (all []remoteState, _ error) {
 		}
 		s.status, b = b[0], b[1:]
 		ok := s.status < statePresent
-		if s.status == statePresent || s.status == stateWithUploads {
+		shrunk := s.status == stateShrunk
+		uploads := shrunk || s.status == stateWithUploads
+		if uploads || s.status == statePresent {
+			s.status = statePresent
 			b, ok = s.cut(b)
 		}
-		if ok && s.status == stateWithUploads {
-			s.status = statePresent
+		if ok && uploads {
 			b, ok = s.cutUploads(b)
+		}
+		if ok && shrunk {
+			b, ok = s.cutShrinkages(b)
 		}
 		if !ok || len(all) == groupsAtOnce || s.thinned > s.manifest.Next {
 			return nil, errMalformed
@@ -198,6 +213,16 @@ func (s *remoteState) cutUploads(b []byte) (rest []byte, ok bool) {
 		e.Time, e.Indexed, e.Entries, e.Upload, b = le.Uint64(b), le.Uint64(b[8:]), le.Uint32(b[16:]), u, b[uploadSize:]
 	}
 	return b, s.manifest.HasUploads()
+}
+
+func (s *remoteState) cutShrinkages(b []byte) (rest []byte, ok bool) {
+	if len(b) < 8*len(s.manifest.Segments) {
+		return nil, false
+	}
+	for i := range s.manifest.Segments {
+		s.manifest.Segments[i].Shrinkage, b = le.Uint64(b), b[8:]
+	}
+	return b, s.manifest.HasShrinkage()
 }
 
 // readRequest asks for the batches of a range. The response has them as they are stored, but not encrypted. It ends

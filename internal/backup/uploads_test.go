@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"reflect"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -80,6 +81,17 @@ func TestARemoteStateHasItsUploads(t *testing.T) {
 	}
 	if got, err := decodeStates(b); err != nil || got[0].status != statePresent || !reflect.DeepEqual(got[0].manifest, uploadedState.manifest) {
 		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
+func TestARemoteStateHasTheShrinkageOfItsUploads(t *testing.T) {
+	state := uploadedState
+	state.manifest.Segments = slices.Clone(state.manifest.Segments)
+	state.manifest.Segments[0].Shrinkage = 7
+	b := state.append(nil)
+	got, err := decodeStates(b)
+	if err != nil || b[0] != 5 || !bytes.Equal(b[1:], append(uploadedState.append(nil)[1:], []byte{7, 15: 0}...)) || !reflect.DeepEqual(got[0].manifest, state.manifest) {
+		t.Errorf("%x is decoded as %+v, %v", b, got, err)
 	}
 }
 

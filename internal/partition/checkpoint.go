@@ -45,7 +45,8 @@ type Checkpoint struct {
 //	  0     4  magic         "GPCK"
 //	  4     4  version       1; 2 if records are deleted; 3 after OpRaise; 4 after compaction; 5 after an import;
 //	                         6 after a transaction; 7 after an operation of level 5; 8 with charged offsets; 9 with queues;
-//	                         10 after OpSource, a gap or thinning; 11 with uploads; 12 after a recorded purge
+//	                         10 after OpSource, a gap or thinning; 11 with uploads; 12 after a recorded purge;
+//	                         13 with batches that a node has compressed
 //	  8     8  length        of the whole checkpoint, bytes
 //	 16     8  group
 //	 24     8  incarnation
@@ -85,8 +86,9 @@ type Checkpoint struct {
 //	           from version 10: the last Source, or zeros; the end of the gap before the last, the start and end of the last,
 //	             the end of thinning and its last time, u64 each; u8, 1 if the last rewrite thins and has not swapped
 //	           from version 11: for each segment its upload, or zeros, 72 bytes
-//	           version 12: the generation that the last purge of messages has ended, and its end, u64 each; the consumers that
+//	           from version 12: the generation that the last purge of messages has ended, and its end, u64 each; the consumers that
 //	             purges have left without an offset: count u32, and ascending { kind u8, key u32, missed offsets u64 }
+//	           version 13: for each segment, and for the replacement, its shrinkage u64
 //	end-8   8  checksum      XXH3-64 of all preceding bytes
 const (
 	checkpointMagic      = 0x4b435047 // "GPCK"
@@ -102,6 +104,7 @@ const (
 	checkpointCopied     = 10
 	checkpointUploaded   = 11
 	checkpointPurged     = 12
+	checkpointShrunk     = 13
 	checkpointHeader     = 88
 	checkpointTrailer    = 8
 	segmentStateSize     = 48
@@ -160,6 +163,9 @@ func (c *Checkpoint) Size() int {
 		n += c.raisedSize() + c.compactedSize() + 8
 	case checkpointTransacted:
 		n += c.raisedSize() + c.compactedSize() + 8 + c.transactions.Size()
+	case checkpointShrunk:
+		n += 8 * (len(c.Segments) + 1)
+		fallthrough
 	case checkpointPurged:
 		n += c.purges.size()
 		fallthrough
@@ -217,7 +223,7 @@ func (c *Checkpoint) Append(b []byte) []byte {
 		b = c.appendCompacted(c.appendRaised(b))
 	case checkpointImported:
 		b = le.AppendUint64(c.appendCompacted(c.appendRaised(b)), uint64(c.imports))
-	case checkpointTransacted, checkpointHistory, checkpointCharged, checkpointQueues, checkpointCopied, checkpointUploaded, checkpointPurged:
+	case checkpointTransacted, checkpointHistory, checkpointCharged, checkpointQueues, checkpointCopied, checkpointUploaded, checkpointPurged, checkpointShrunk:
 		b = c.transactions.Append(le.AppendUint64(c.appendCompacted(c.appendRaised(b)), uint64(c.imports)))
 	}
 	if c.version() >= checkpointHistory {
@@ -240,6 +246,9 @@ func (c *Checkpoint) Append(b []byte) []byte {
 	if c.version() >= checkpointPurged {
 		b = c.purges.append(b)
 	}
+	if c.version() >= checkpointShrunk {
+		b = le.AppendUint64(appendShrinkages(b, c.Segments), c.Replacement.Shrinkage)
+	}
 	return le.AppendUint64(b, xxh3.Hash(b[start:]))
 }
 
@@ -249,6 +258,19 @@ func appendSegment(b []byte, s *segment.Info) []byte {
 	}
 	b = binary.LittleEndian.AppendUint32(b, s.Entries)
 	return append(b, boolByte(s.Sealed), 0, 0, 0)
+}
+
+func appendShrinkages(b []byte, segments []segment.Info) []byte {
+	for i := range segments {
+		b = binary.LittleEndian.AppendUint64(b, segments[i].Shrinkage)
+	}
+	return b
+}
+
+func (d *decoder) shrinkages(segments []segment.Info) {
+	for i := range segments {
+		segments[i].Shrinkage = d.Uint64("shrinkage")
+	}
 }
 
 func (p *producerState) append(b []byte) []byte {
@@ -310,7 +332,7 @@ func decodeCheckpoint(b []byte, validate func(*Checkpoint) error) (*Checkpoint, 
 		d.raised(c)
 		d.compacted(c)
 		d.FailIf("compaction", !c.compacted())
-	case checkpointImported, checkpointTransacted, checkpointHistory, checkpointCharged, checkpointQueues, checkpointCopied, checkpointUploaded, checkpointPurged:
+	case checkpointImported, checkpointTransacted, checkpointHistory, checkpointCharged, checkpointQueues, checkpointCopied, checkpointUploaded, checkpointPurged, checkpointShrunk:
 		d.raised(c)
 		d.compacted(c)
 		if c.imports = d.importPhase(); le.Uint32(b[4:]) >= checkpointTransacted {
@@ -336,6 +358,10 @@ func decodeCheckpoint(b []byte, validate func(*Checkpoint) error) (*Checkpoint, 
 		if le.Uint32(b[4:]) >= checkpointPurged {
 			d.purges(c)
 		}
+		if le.Uint32(b[4:]) >= checkpointShrunk {
+			d.shrinkages(c.Segments)
+			c.Replacement.Shrinkage = d.Uint64("shrinkage")
+		}
 		d.FailIf("version", c.version() != le.Uint32(b[4:]))
 	}
 	if d.End() != nil {
@@ -356,8 +382,8 @@ func checkFrame(b []byte) error {
 	if got := le.Uint32(b); got != checkpointMagic {
 		return fmt.Errorf("%w: magic %#x, want %#x", ErrCheckpoint, got, checkpointMagic)
 	}
-	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointPurged {
-		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointPurged)
+	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointShrunk {
+		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointShrunk)
 	}
 	if got := le.Uint64(b[8:]); got != uint64(len(b)) {
 		return fmt.Errorf("%w: it has %d bytes, want %d as in its header", ErrCheckpoint, len(b), got)
@@ -526,6 +552,8 @@ func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.
 // compare hashes of it with those of the previous release.
 func (c *Checkpoint) version() uint32 {
 	switch {
+	case c.HasShrinkage():
+		return checkpointShrunk
 	case c.purges.last.End > 0:
 		return checkpointPurged
 	case c.HasUploads():

@@ -68,7 +68,7 @@ func (e *Entry) Batch() segment.Batch {
 // ContinueFrom carries Snapshot.Arrived over from the machine that m replaces after a state
 // transfer, and counts all of m's bytes as new, so that waiting fetches wake up.
 func (m *Machine) ContinueFrom(former *Machine) {
-	m.arrived = former.arrived + m.log.store.Bytes()
+	m.arrived = former.arrived + m.log.store.Bytes() + m.log.store.Shrinkage()
 	m.publish()
 }
 

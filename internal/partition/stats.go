@@ -11,6 +11,7 @@ import (
 // the last operation or job, but two values may be from different moments.
 type Stats struct {
 	size, messages, segments  atomic.Uint64
+	shrinkage                 atomic.Uint64
 	uploaded, backlog         atomic.Uint64
 	end, first                atomic.Uint64
 	stable, next              atomic.Uint64 // 0 until the partition has a transaction
@@ -78,6 +79,7 @@ type ShardUsage struct {
 // Snapshot is a copy of the values in Stats.
 type Snapshot struct {
 	SizeBytes     uint64 // size of the retained batches, written or not
+	Shrinkage     uint64 // what compression by the nodes has taken off that
 	Messages      uint64 // retained, including those of open and aborted transactions
 	Segments      uint64 // at least 1, as clients expect
 	CurrentOffset uint64 // of the last message that readers get, 0 if there is none
@@ -126,6 +128,12 @@ type Snapshot struct {
 	OffsetsOfUser uint64 // the most offsets that are charged to one user; 0 if Remote
 }
 
+// SentBytes returns the size of the retained batches as clients send and get them.
+func (s *Snapshot) SentBytes() uint64 { return s.SizeBytes + s.Shrinkage }
+
+// MeanSize returns the average of SentBytes for a message.
+func (s *Snapshot) MeanSize() uint64 { return s.SentBytes() / max(s.Messages, 1) }
+
 // StableOffset returns the offset at which the oldest open transaction begins, or else HighWatermark.
 func (s *Snapshot) StableOffset() uint64 { return s.EndOffset + s.Beyond.Aborted }
 
@@ -155,7 +163,7 @@ func (s *Stats) Snapshot() Snapshot {
 	arrived := s.arrived.Load() // read early too, so that a fetch which waits for more bytes has seen these
 	first, end := s.first.Load(), s.end.Load()
 	snapshot := Snapshot{
-		SizeBytes: s.size.Load(), Messages: s.messages.Load(), Segments: s.segments.Load(),
+		SizeBytes: s.size.Load(), Shrinkage: s.shrinkage.Load(), Messages: s.messages.Load(), Segments: s.segments.Load(),
 		CurrentOffset: max(end, 1) - 1, FirstOffset: min(first, end), EndOffset: end, CleanedBelow: s.cleanedBelow.Load(), CleanedAt: s.cleanedAt.Load(),
 		Arrived: arrived, Applied: applied, Behind: revalidating || expected > applied, CatchingUp: catchingUp, LacksImport: lacksImport, Imported: finished,
 		Copying:    s.copying.Load(),
@@ -199,6 +207,10 @@ func (m *Machine) publish() {
 		s.losses.Store(new(m.history.losses))
 	}
 	s.size.Store(m.log.store.Bytes())
+	shrinkage := m.log.store.Shrinkage()
+	if s.shrinkage.Load() != shrinkage {
+		s.shrinkage.Store(shrinkage)
+	}
 	if uploaded, _, backlog := m.log.store.Tier().Bytes(); s.uploaded.Load() != uploaded || s.backlog.Load() != backlog {
 		s.uploaded.Store(uploaded)
 		s.backlog.Store(backlog)

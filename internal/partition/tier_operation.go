@@ -47,6 +47,8 @@ const AdoptionMax = 256
 //	  0    48  segment  as in a checkpoint
 //	 48     8  removed  offsets without a message
 //	 56    72  upload
+//
+// From level 7, if any has a shrinkage, that of each follows as u64, and then the byte 1, which makes the length odd.
 type Adoption struct{ Segments []SegmentInfo }
 
 const adoptedSize = segmentStateSize + 8 + UploadSize
@@ -56,22 +58,32 @@ func (a *Adoption) Append(b []byte) []byte {
 	for _, s := range a.Segments {
 		b = s.Upload.Append(binary.LittleEndian.AppendUint64(appendSegment(b, &s), s.Removed))
 	}
+	if (&Manifest{Segments: a.Segments}).HasShrinkage() {
+		b = append(appendShrinkages(b, a.Segments), 1)
+	}
 	return b
 }
 
 // DecodeAdoption reads the body of OpAdopt.
 func DecodeAdoption(b []byte) (*Adoption, error) {
-	if len(b) == 0 || len(b)%adoptedSize != 0 || len(b) > AdoptionMax*adoptedSize {
-		return nil, fmt.Errorf("partition: an adoption has %d bytes, want %d for each of 1 to %d segments", len(b), adoptedSize, AdoptionMax)
+	shrunk := len(b) % 2
+	size := adoptedSize + 8*shrunk
+	count := len(b) / size
+	if count == 0 || len(b)%size != shrunk || count > AdoptionMax {
+		return nil, fmt.Errorf("partition: an adoption has %d bytes, want %d for each of 1 to %d segments", len(b), size, AdoptionMax)
 	}
 	a, d := new(Adoption), decoder{codec.NewReader("adoption", b)}
-	for d.Err() == nil && d.Left() > 0 {
+	for d.Err() == nil && len(a.Segments) < count {
 		s := d.segments(1)[0]
 		s.Removed, s.Upload = d.Uint64("removed"), d.upload()
 		d.FailIf("segment", !s.Upload.Exists() || s.Last >= importedMax || s.Time == 0 || s.Time > importedMax)
 		a.Segments = append(a.Segments, s)
 	}
 	m := Manifest{Low: a.Segments[0].Base, Next: a.last().Last + 1, Time: a.last().Time, Segments: a.Segments}
+	if shrunk == 1 {
+		d.shrinkages(a.Segments)
+		d.FailIf("shrinkage", d.Uint8("end") != 1 || !m.HasShrinkage())
+	}
 	if err := errors.Join(d.End(), m.Validate()); err != nil {
 		return nil, fmt.Errorf("partition: the adoption at offset %d: %w", m.Low, err)
 	}

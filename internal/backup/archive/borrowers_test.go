@@ -238,9 +238,14 @@ func TestALoanIsReadBack(t *testing.T) {
 func TestGoldenBytesWithUploads(t *testing.T) {
 	u := partition.Upload{Series: 1, Group: 2, Base: 4, Pieces: 1, Layout: DefaultLayout}
 	info := &partition.SegmentInfo{Base: 4, Edition: 11, Sealed: true, Last: 7, Size: 12, Time: 13, Indexed: 14, Entries: 15, Removed: 1, Upload: u}
-	for kind, lost := range map[string]bool{"02": false, "03": true} {
+	for kind, lost := range map[string]bool{"02": false, "03": true, "06": false, "07": true} {
+		shrinkage := ""
+		info.Shrinkage = 0
+		if kind > "03" {
+			info.Shrinkage, shrinkage = 9, "09"
+		}
 		x := &Index{Time: 1, Partitions: []Partition{{Group: 2, Next: 8, Partial: true, Current: true, Segments: []Segment{{Base: 4, Edition: 11, Sealed: true, Uploaded: info, Lost: lost}}}}}
-		want := "01000000" + "01" + "02000000080000" + "01" + "040b" + kind + "070c0d0e0f01" + "48" + hex.EncodeToString(u.Append(nil)) + "00" + "02" + "00" + "00" + "0002"
+		want := "01000000" + "01" + "02000000080000" + "01" + "040b" + kind + "070c0d0e0f01" + "48" + hex.EncodeToString(u.Append(nil)) + shrinkage + "00" + "02" + "00" + "00" + "0002"
 		if got := hex.EncodeToString(x.encode()); got != want || x.version() != 2 || !reflect.DeepEqual(must(decodeIndex(x.encode())).Partitions, x.Partitions) {
 			t.Errorf("got %s, want %s", got, want)
 		}

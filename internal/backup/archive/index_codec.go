@@ -18,8 +18,9 @@ import (
 //	packs            count; each, ascending: number, random, size
 //	partitions       count; each, ascending by group: group, id, generation, first, next, time,
 //	  offsets        count; each: kind, key, offset
-//	  segments       count; each: base, edition, kind: 0 open, 1 sealed, 2 uploaded, 3 uploaded and lost,
+//	  segments       count; each: base, edition, kind: 0 open, 1 sealed, 2 uploaded, 3 uploaded and lost; from level 7 plus 4 if an upload has a shrinkage,
 //	    upload       only for 2 and 3: last offset, bytes, time, indexed, entries, removed, a length, and the upload as in a checkpoint
+//	    shrinkage    only with the 4
 //	    extents      count; each: the pack's place in the list, position, length, bytes, next,
 //	                 and of the last batch: base, length, time, checksum
 //	partial          the group of each partial partition, ascending, up to the end or to a 0
@@ -43,14 +44,19 @@ const (
 	segmentSealed
 	segmentUploaded
 	segmentLost
+
+	segmentShrunk = 4 // a flag
 )
 
-func (s *Segment) kind() uint64 {
+func (s *Segment) kind() (flags uint64) {
+	if s.Uploaded != nil && s.Uploaded.Shrinkage > 0 {
+		flags = segmentShrunk
+	}
 	switch {
 	case s.Lost:
-		return segmentLost
+		return segmentLost | flags
 	case s.Uploaded != nil:
-		return segmentUploaded
+		return segmentUploaded | flags
 	case s.Sealed:
 		return segmentSealed
 	}
@@ -93,6 +99,9 @@ func (x *Index) encode() []byte {
 			if u := s.Uploaded; u != nil {
 				add(u.Last, u.Size, u.Time, u.Indexed, uint64(u.Entries), u.Removed, partition.UploadSize)
 				b = u.Upload.Append(b)
+			}
+			if s.kind()&segmentShrunk != 0 {
+				add(s.Uploaded.Shrinkage)
 			}
 			add(uint64(len(s.Extents)))
 			for _, e := range s.Extents {
@@ -289,7 +298,8 @@ func (d *indexDecoder) partition() Partition {
 
 func (d *indexDecoder) segment() Segment {
 	s := Segment{Base: d.u64(), Edition: d.u64()}
-	kind := d.upTo(segmentLost)
+	flagged := d.upTo(segmentLost | segmentShrunk)
+	kind := flagged &^ segmentShrunk
 	if s.Sealed, s.Lost = kind != segmentOpen, kind == segmentLost; kind >= segmentUploaded {
 		info := partition.SegmentInfo{
 			Base: s.Base, Edition: s.Edition, Sealed: true,
@@ -297,8 +307,12 @@ func (d *indexDecoder) segment() Segment {
 		}
 		info.Upload, _ = partition.DecodeUpload(d.bytes()) // It is zero after an error.
 		d.check(info.Upload.Exists() && info.Upload.Base == s.Base && info.Last >= s.Base, "an upload is not valid")
+		if flagged != kind {
+			info.Shrinkage = d.u64()
+		}
 		s.Uploaded = &info
 	}
+	d.check(s.kind() == flagged, "a segment has the flag of a shrinkage, and none")
 	next := s.Base
 	for range d.count(9) {
 		s.Extents = append(s.Extents, d.extent(next))

@@ -151,7 +151,7 @@ func retained(f *partition.Snapshot) position.Retained {
 }
 
 // MeanSize returns the average size of the messages of a partition.
-func MeanSize(f *partition.Snapshot) int64 { return int64(f.SizeBytes / max(f.Messages, 1)) }
+func MeanSize(f *partition.Snapshot) int64 { return int64(f.MeanSize()) }
 
 // Span is the offsets of a partition from First up to, but not including, End.
 type Span struct {

@@ -149,7 +149,7 @@ func estimateSize(request *backend.PollRequest, stats *partition.Snapshot) int64
 	if stats.Messages == 0 {
 		return estimateMin
 	}
-	mean := stats.SizeBytes/stats.Messages + 1
-	wanted := min(uint64(request.Count)*2*mean, stats.SizeBytes, uint64(request.Bytes))
+	mean := stats.MeanSize() + 1
+	wanted := min(uint64(request.Count)*2*mean, stats.SentBytes(), uint64(request.Bytes))
 	return int64(max(wanted, estimateMin))
 }

@@ -207,7 +207,7 @@ func (o *round) load(l *cursor, bytes int) galgo.Code {
 	}
 	// A poll returns the oldest of the messages that it selects. To read backwards, estimate how many
 	// messages fit, and halve that until the poll reaches the mark.
-	back := min(uint64(count), uint64(bytes)/(f.SizeBytes/max(f.Messages, 1)+1)*3/4)
+	back := min(uint64(count), uint64(bytes)/(f.MeanSize()+1)*3/4)
 	for ; ; back /= 2 {
 		request := backend.PollRequest{Strategy: galgo.FromOffset(l.Offset), Count: count, Bytes: bytes, SkipRemains: !o.fetcher.remains}
 		if o.reading.Backward {

@@ -94,13 +94,17 @@ const (
 	flagRanges
 	flagLosses
 	flagTier
+	flagShrinkage
 
 	flagSkipRemains = 1 << 6
 	flagUncommitted = 1 << 7
 )
 
-// tierSize is the length of the fields that flagTier announces.
-const tierSize = 40
+// The lengths of the fields that flagTier and flagShrinkage announce.
+const (
+	tierSize      = 40
+	shrinkageSize = 8
+)
 
 // counters lists the numbers of a result that are plain fields of the statistics, in their order on the wire.
 func counters(s *partition.Snapshot) [16]*uint64 {
@@ -116,7 +120,7 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //	  0     1  outcome   0 absent, 1 behind, 2 served
 //	  1     1  flags     1: the replica has heard the primary recently; 2: an import has filled the partition;
 //	                     4: it has ranges of open or aborted transactions; 8: it has had a gap;
-//	                     16: it has sealed segments
+//	                     16: it has sealed segments; 32, from level 7: it has batches that a node has compressed
 //	  2     1  primary   its node id
 //	  3     1  reserved  0
 //	  4     4  view
@@ -128,6 +132,7 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //	                     the end of thinning, and its last time
 //	       40  tier      only with flag 16, and counted in the length: the bytes that are uploaded, cold, and sealed but not uploaded;
 //	                     the offsets after the last uploaded and the last cold segment
+//	        8  shrinkage only with flag 32, and counted in the length
 //
 // Only a served read has a body. Its content depends on the kind:
 //
@@ -137,11 +142,11 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //	kind 6  code u32, messages u32, selected u32, first u64, last u64, earliest u64, then the batches;
 //	        code 58 means that the node is loading the first message from the object store
 //	kind 8  for each uploaded segment: base u64, next u64, newest i64, stored u64
-//	kind 9  the messages that limits would delete u64, those that compaction would u64, at most u8
+//	kind 9  the messages that limits would delete u64, those that compaction would u64, the displaced ones u64, at most u8
 func appendResult(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [][]byte) []byte {
 	s := &r.Stats
 	sealed := s.UploadedBytes|s.BacklogBytes != 0
-	b = append(b, byte(r.Outcome), bit(s.Primary.Known, flagPrimary)|bit(s.Imported, flagImported)|bit(s.Ranges > 0, flagRanges)|bit(s.Losses.Any(), flagLosses)|bit(sealed, flagTier), byte(s.Primary.Node), 0)
+	b = append(b, byte(r.Outcome), bit(s.Primary.Known, flagPrimary)|bit(s.Imported, flagImported)|bit(s.Ranges > 0, flagRanges)|bit(s.Losses.Any(), flagLosses)|bit(sealed, flagTier)|bit(s.Shrinkage > 0, flagShrinkage), byte(s.Primary.Node), 0)
 	b = le.AppendUint32(b, s.Primary.View)
 	for _, n := range counters(s) {
 		b = le.AppendUint64(b, *n)
@@ -158,6 +163,9 @@ func appendResult(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks
 	if sealed {
 		b = le.AppendUint64(le.AppendUint64(le.AppendUint64(b, s.UploadedBytes), s.ColdBytes), s.BacklogBytes)
 		b = le.AppendUint64(le.AppendUint64(b, s.UploadedEnd), s.ColdEnd)
+	}
+	if s.Shrinkage > 0 {
+		b = le.AppendUint64(b, s.Shrinkage)
 	}
 	if r.Outcome == backend.ReadServed {
 		b = appendBody(b, what, r, chunks)
@@ -209,7 +217,7 @@ func appendBody(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [
 
 // cutResult decodes the first result of a response, and returns the rest. The batches of a poll share the memory of b.
 func cutResult(b []byte, what backend.ReadKind) (r backend.ReadResult, rest []byte, _ error) {
-	if len(b) < resultSize || b[0] > byte(backend.ReadServed) || b[1]&^(flagPrimary|flagImported|flagRanges|flagLosses|flagTier) != 0 || b[2] >= membership.NodesMax || b[3] != 0 {
+	if len(b) < resultSize || b[0] > byte(backend.ReadServed) || b[1]&^(flagPrimary|flagImported|flagRanges|flagLosses|flagTier|flagShrinkage) != 0 || b[2] >= membership.NodesMax || b[3] != 0 {
 		return r, nil, errMalformed
 	}
 	s := &r.Stats
@@ -237,6 +245,12 @@ func cutResult(b []byte, what backend.ReadKind) (r backend.ReadResult, rest []by
 		s.UploadedBytes, s.ColdBytes, s.BacklogBytes = le.Uint64(rest), le.Uint64(rest[8:]), le.Uint64(rest[16:])
 		s.UploadedEnd, s.ColdEnd = le.Uint64(rest[24:]), le.Uint64(rest[32:])
 		length, rest = length-tierSize, rest[tierSize:]
+	}
+	if b[1]&flagShrinkage != 0 {
+		if min(length, uint64(len(rest))) < shrinkageSize || le.Uint64(rest) == 0 {
+			return backend.ReadResult{}, nil, errMalformed
+		}
+		s.Shrinkage, length, rest = le.Uint64(rest), length-shrinkageSize, rest[shrinkageSize:]
 	}
 	if length > uint64(len(rest)) || !decodeBody(rest[:length:length], what, &r) {
 		return backend.ReadResult{}, nil, errMalformed

@@ -114,6 +114,15 @@ func TestGoldenGap(t *testing.T) {
 	}
 }
 
+var goldenShrinkage = "02 27" + goldenStats[5:] + "10000000 0700000000000000 0400000000000000"
+
+func TestGoldenShrinkage(t *testing.T) {
+	r, _, err := cutResult(unhex(t, goldenShrinkage), backend.ReadOffset)
+	if err != nil || r.Stats.Shrinkage != 7 || r.Stored != 4 {
+		t.Errorf("decoded as %+v, %v", r, err)
+	}
+}
+
 func FuzzRequest(f *testing.F) {
 	f.Add(unhex(f, goldenRead))
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -130,6 +139,7 @@ func FuzzRequest(f *testing.F) {
 
 func FuzzResult(f *testing.F) {
 	f.Add(uint8(backend.ReadOffset), unhex(f, goldenGap))
+	f.Add(uint8(backend.ReadOffset), unhex(f, goldenShrinkage))
 	for _, c := range goldenResults {
 		f.Add(uint8(c.what), unhex(f, goldenStats+c.body))
 	}

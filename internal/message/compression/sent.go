@@ -12,6 +12,14 @@ import (
 // IsFromEntry reports whether Pool.CompressAtEntry has compressed a batch.
 func IsFromEntry(b batch.Batch) bool { return b.IsCompressed() && Codec(b.Codec()) == AtEntry }
 
+// Shrinkage returns the bytes that Pool.CompressAtEntry has taken off a stored batch, which may be of any kind.
+func Shrinkage(b batch.Batch) uint64 {
+	if !IsFromEntry(b) {
+		return 0
+	}
+	return uint64(max(b.ExpandedSize()-len(b), 0))
+}
+
 // Sent is a batch that IsFromEntry, as it would be stored without that compression.
 type Sent struct {
 	Batch  batch.Batch    // never modified

@@ -130,7 +130,7 @@ func (in *Incoming) take(w *walker) error {
 // checkEnd fails if the segment is complete and is not what the manifest says.
 func (in *Incoming) checkEnd(w *walker) error {
 	got := in.seg.info()
-	got.Sealed, got.Removed, got.Upload = in.want.Sealed, in.want.Removed, in.want.Upload // batch headers do not show these
+	got.Sealed, got.Removed, got.Shrinkage, got.Upload = in.want.Sealed, in.want.Removed, in.want.Shrinkage, in.want.Upload // batch headers do not show these
 	if in.Left() == 0 && got != in.want {
 		return w.corruption(fmt.Sprintf("the batches make the segment %+v, but the checkpoint says %+v", got, in.want))
 	}

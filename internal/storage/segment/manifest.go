@@ -34,6 +34,8 @@ type Info struct {
 	// sent or imported. Removed counts the offsets from Base to Last that no longer have a message.
 	Edition, Removed uint64
 
+	Shrinkage uint64 // the sum of compression.Shrinkage over its batches
+
 	Upload Upload // zero unless the object store has the segment
 }
 
@@ -52,7 +54,7 @@ func (s Info) Start(generation uint64) Position {
 }
 
 func (s *segment) info() Info {
-	return Info{Base: s.base, Last: s.last, Size: s.size, Time: s.time, Indexed: s.indexed, Entries: s.entries(), Sealed: s.sealed, Edition: s.edition, Removed: s.removed, Upload: s.upload}
+	return Info{Base: s.base, Last: s.last, Size: s.size, Time: s.time, Indexed: s.indexed, Entries: s.entries(), Sealed: s.sealed, Edition: s.edition, Removed: s.removed, Shrinkage: s.shrinkage, Upload: s.upload}
 }
 
 // Manifest returns a copy of the current list of segments.
@@ -78,6 +80,11 @@ func (m *Manifest) Stored() []Info {
 // HasUploads reports whether any segment is uploaded.
 func (m *Manifest) HasUploads() bool {
 	return slices.ContainsFunc(m.Segments, func(s Info) bool { return s.Upload.Exists() })
+}
+
+// HasShrinkage reports whether a node has compressed any of the batches.
+func (m *Manifest) HasShrinkage() bool {
+	return m.Replacement.Shrinkage > 0 || slices.ContainsFunc(m.Segments, func(s Info) bool { return s.Shrinkage > 0 })
 }
 
 // Validate returns an error if no store can have this manifest.
@@ -107,7 +114,7 @@ func (m *Manifest) Validate() error {
 }
 
 func (s Info) consistent() bool {
-	return s.Last >= s.Base && s.Entries > 0 && s.Indexed < s.Size && s.Size <= rewrittenMax && s.Removed <= s.Last+1-s.Base
+	return s.Last >= s.Base && s.Entries > 0 && s.Indexed < s.Size && s.Size <= rewrittenMax && s.Shrinkage <= rewrittenMax && s.Removed <= s.Last+1-s.Base
 }
 
 // rewrittenMax is far above the size that any rewrite reaches. It keeps sums of sizes from overflowing.

@@ -63,7 +63,8 @@ type span struct {
 	end         uint64 // position in the .log file
 	onDisk      uint32 // number of index entries that are only in the file
 	memIndex    []indexEntry
-	size        uint64 // average size of a message, in bytes
+	size        uint64  // average size of a message, in bytes
+	stored      float64 // the bytes in the file for each byte as sent
 	patches     []Patch
 	cold        int  // 1 + its index in coldRead.segments, or 0 if it is read from its file
 	salvageable bool // It is cold, but its valid batches are read from its file.
@@ -72,10 +73,14 @@ type span struct {
 	unwritten []tailRun
 }
 
+// inFile estimates how much of the file fills n bytes of a reply.
+func (s *span) inFile(n int) int { return int(float64(n) * s.stored) }
+
 // span returns the part of the segment before position end. It moves that end back to the first of the unwritten
 // batches that belong to the segment.
 func (s *segment) span(end uint64, sent, rewritten []tailRun) span {
 	part := span{seg: s, end: end, onDisk: s.onDisk, size: s.size / max(s.messages(), 1), patches: s.patches}
+	part.stored = float64(s.size+1) / float64(s.size+1+s.shrinkage)
 	if s.edition > 0 {
 		sent = rewritten
 	}

@@ -374,7 +374,7 @@ func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 			return full || err == nil, err
 		}
 		// A whole window for the last batch would double the reads of a scan.
-		w.readSize = min(w.readSize, max(p.bytes-r.Bytes, windowMin))
+		w.readSize = min(w.readSize, max(s.inFile(p.bytes-r.Bytes), windowMin))
 		// The reply keeps a large batch already. It would keep the next one too, for a part of its messages or for none.
 		if r.Count > 0 && len(b) > windowMax && w.peekLength() > uint64(max(p.bytes-r.Bytes, windowMax)) {
 			return true, nil
@@ -390,7 +390,7 @@ func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 // the preceding index entry and them.
 func (p *Plan) window(s *span) int {
 	guess := s.size*uint64(p.count) + uint64(p.cfg.IndexInterval)
-	guess = min(guess, uint64(p.bytes)+uint64(p.cfg.IndexInterval))
+	guess = min(guess, uint64(s.inFile(p.bytes))+uint64(p.cfg.IndexInterval))
 	return int(min(max(guess, windowMin), windowMax))
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
 )
 
 // Rewriter builds the replacement of some consecutive sealed segments, its inputs, and swaps it in once it covers all
@@ -82,6 +83,7 @@ func (w *Rewriter) Append(edition uint64, b Batch) (_ Swap, ok bool) {
 	}
 	pos := s.append(r.length, r.base, r.count, r.time, st.cfg.IndexInterval)
 	s.removed += uint64(r.count - batch.Batch(b.Body).Messages())
+	s.shrinkage += compression.Shrinkage(b.Body)
 	w.tail.push(tailRun{op: b.Op, sum: b.Sum, body: b.Body, base: r.base, count: r.count, time: r.time, seg: s, pos: pos})
 	defer st.publish()
 	if !complete {
@@ -96,11 +98,11 @@ func (w *Rewriter) swap(swap Swap, op uint64) {
 	inputs := st.segments[swap.From:swap.To]
 	for _, in := range inputs {
 		in.replaced = true
-		st.bytes, st.removed = st.bytes-in.size, st.removed-in.removed
+		st.exclude(in)
 	}
 	st.discard(inputs, op)
 	st.segments = slices.Concat(st.segments[:swap.From], segmentList{s}, st.segments[swap.To:])
-	st.bytes, st.removed = st.bytes+s.size, st.removed+s.removed
+	st.include(s)
 	st.tail.hideThrough(s.last, s.time)
 	s.sealed, w.seg, w.last = true, nil, 0
 }

@@ -27,13 +27,14 @@ type segment struct {
 
 	// The fields from size to droppedAt belong to the store's goroutine. Sizes and positions are in
 	// bytes of the .log file.
-	size    uint64 // of committed records, written or not
-	last    uint64 // last offset
-	removed uint64 // see Info
-	time    uint64 // timestamp of the last batch, in µs
-	sealed  bool   // takes no more batches
-	indexed uint64 // position of the last indexed record
-	upload  Upload // see Info
+	size      uint64 // of committed records, written or not
+	last      uint64 // last offset
+	removed   uint64 // see Info
+	shrinkage uint64 // see Info
+	time      uint64 // timestamp of the last batch, in µs
+	sealed    bool   // takes no more batches
+	indexed   uint64 // position of the last indexed record
+	upload    Upload // see Info
 	// The index consists of onDisk entries that are only in its file, followed by the entries in
 	// memIndex. The first memIndexWritten of those are in the file too. memIndex is append-only, so
 	// plans may keep slices of it.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"galgo/internal/message/compression"
 	"galgo/internal/sys/buffer"
 )
 
@@ -17,10 +18,9 @@ type Store struct {
 	low        uint64 // first retained offset; next if nothing is retained
 	next       uint64 // offset of the next message
 	time       uint64 // timestamp of the last batch in µs; it increases across purges too
-	bytes      uint64 // size of all segments
-	removed    uint64 // sum of Info.Removed
-	segments   segmentList
-	rewriter   Rewriter
+	totals
+	segments segmentList
+	rewriter Rewriter
 
 	tail    tail
 	suspect atomic.Bool // a batch in the tail failed its checksum; see CheckTail
@@ -63,7 +63,7 @@ func New(cfg Config, m Manifest) (*Store, error) {
 	st.tail.before, st.rewriter.st, st.tier.st = m.Time, st, st
 	for _, info := range m.Segments {
 		st.segments = append(st.segments, storedSegment(&st.cfg, m.Generation, info))
-		st.bytes, st.removed = st.bytes+info.Size, st.removed+info.Removed
+		st.include(st.segments[len(st.segments)-1])
 		if info.Upload.Exists() {
 			st.tier.uploaded += info.Size
 		}
@@ -79,7 +79,7 @@ func New(cfg Config, m Manifest) (*Store, error) {
 func storedSegment(cfg *Config, generation uint64, info Info) *segment {
 	s := newSegment(cfg, generation, info.Base, info.Edition)
 	s.size, s.last, s.removed, s.time, s.sealed = info.Size, info.Last, info.Removed, info.Time, info.Sealed
-	s.indexed, s.onDisk, s.upload = info.Indexed, info.Entries, info.Upload
+	s.indexed, s.onDisk, s.upload, s.shrinkage = info.Indexed, info.Entries, info.Upload, info.Shrinkage
 	s.created, s.nameDurable, s.directEnd = s.size > 0, s.size > 0, cfg.directEnd(generation, s.base, s.edition)
 	return s
 }
@@ -107,7 +107,8 @@ func (st *Store) Append(b Batch) {
 	pos := seg.append(r.length, r.base, r.count, r.time, st.cfg.IndexInterval)
 	seg.sealed = seg.size >= st.cfg.SegmentSize
 	st.next, st.time = r.end(), r.time
-	st.bytes += r.length
+	shrinkage := compression.Shrinkage(b.Body)
+	st.bytes, st.shrinkage, seg.shrinkage = st.bytes+r.length, st.shrinkage+shrinkage, seg.shrinkage+shrinkage
 	if b.Follows && pos > 0 {
 		st.tail.extend(&r)
 	} else {
@@ -147,7 +148,7 @@ func (st *Store) DropThrough(last, op uint64) (dropped int) {
 		if !s.sealed || s.last > last {
 			break
 		}
-		st.bytes, st.removed = st.bytes-s.size, st.removed-s.removed
+		st.exclude(s)
 		st.low = s.last + 1
 		dropped++
 	}
@@ -172,7 +173,7 @@ func (st *Store) Purge(generation, op uint64) {
 	st.rewriter.Abandon(op)
 	st.DropSpares()
 	st.tail.clear()
-	st.generation, st.next, st.low, st.bytes, st.removed = generation, 0, 0, 0, 0
+	st.generation, st.next, st.low, st.totals = generation, 0, 0, totals{}
 	st.publish()
 }
 
@@ -240,9 +241,6 @@ func (st *Store) Next() uint64 { return st.next }
 
 // Time returns the timestamp of the last batch in µs, or 0 if there never was one. A purge does not reset it.
 func (st *Store) Time() uint64 { return st.time }
-
-// Bytes returns the size of all segments, including batches that are not written yet.
-func (st *Store) Bytes() uint64 { return st.bytes }
 
 // Messages returns the number of messages from an offset of the oldest segment on. If that segment has gaps, the result
 // may include some before the offset.

@@ -107,7 +107,8 @@ func (im Importer) Adopt(op uint64, segments []Info) {
 	for _, info := range segments {
 		s := storedSegment(&im.cfg, im.generation, info)
 		s.uploadedAt, im.segments = op, append(im.segments, s)
-		im.next, im.time, im.bytes, im.removed = s.next(), s.time, im.bytes+s.size, im.removed+s.removed
+		im.next, im.time = s.next(), s.time
+		im.include(s)
 		im.tier.uploaded += s.size
 		im.tier.move(s, Cold)
 	}
