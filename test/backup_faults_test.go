@@ -30,7 +30,7 @@ func TestACorruptBatchCostsOnlyItsPartition(t *testing.T) {
 	c := s.dial()
 	stream, topic := createTopic(t, c, 2)
 	for i := range uint32(2 * messages) {
-		_, err := c.SendMessages(t.Context(), stream, topic, galgo.ToPartition(i%2), []galgo.Message{{Payload: make([]byte, 10_000)}})
+		_, err := c.SendMessages(t.Context(), stream, topic, galgo.ToPartition(i%2), []galgo.Message{{Payload: testenv.Noise(10_000)}})
 		check(t, err)
 	}
 	var commit kadm.Offsets
@@ -111,7 +111,7 @@ func TestABackupKeepsABatchThatTheDiskHasCorrupted(t *testing.T) {
 			s.start()
 			c = s.dial()
 		}
-		_, err := c.SendMessages(t.Context(), stream, topic, galgo.ToPartition(0), []galgo.Message{{Payload: make([]byte, 10_000)}})
+		_, err := c.SendMessages(t.Context(), stream, topic, galgo.ToPartition(0), []galgo.Message{{Payload: testenv.Noise(10_000)}})
 		check(t, err)
 		if b := awaitBackup(t, c, requestBackup(t, c), false); b.Partial {
 			t.Fatalf("backup %d is partial", b.Number)

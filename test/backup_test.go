@@ -272,7 +272,7 @@ func backUpUnderLoad(t *testing.T, store testStore) (p *pipeline, backups [2]cli
 	}
 	ballast := client.NewWriter(admin, client.WriterConfig{Topic: "s.ballast"}) // so that a backup and a restore last
 	for range 64 {
-		check(t, ballast.Send(t.Context(), galgo.Record{Value: make([]byte, 128<<10)}, nil))
+		check(t, ballast.Send(t.Context(), galgo.Record{Value: testenv.Noise(128 << 10)}, nil))
 	}
 	check(t, ballast.Close(t.Context()))
 

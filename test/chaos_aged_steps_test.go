@@ -13,6 +13,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testutil/testenv"
 )
 
 // agedStep causes trouble in a healthy cluster of three to five nodes, checks that the status names it, and gets out of it
@@ -110,7 +111,7 @@ func (c *agedChaos) fillWithAFile() {
 // crashes. The cluster must recover while that program's files stay.
 func (c *agedChaos) fillWithMessages() {
 	c.command("topic create app.ballast")
-	k, batch := c.dialNodes(), []galgo.Message{{Payload: make([]byte, 500_000)}}
+	k, batch := c.dialNodes(), []galgo.Message{{Payload: testenv.Noise(500_000)}}
 	defer k.Close()
 	send := func() error {
 		ctx, cancel := context.WithTimeout(c.t.Context(), 3*time.Second)

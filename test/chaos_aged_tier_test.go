@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"galgo"
+	"galgo/internal/testutil/testenv"
 )
 
 // newColdLedger returns that of a topic whose messages become cold within about a minute.
@@ -22,7 +23,7 @@ func (c *agedChaos) newColdLedger(topic string) *ledger {
 
 // useTier writes a topic whose history is cold, and reads all of it after each step. Its first messages fill some segments.
 func (c *agedChaos) useTier() {
-	l, ballast := c.newColdLedger("app.cold"), []kgo.RecordHeader{{Key: "ballast", Value: make([]byte, 400_000)}}
+	l, ballast := c.newColdLedger("app.cold"), []kgo.RecordHeader{{Key: "ballast", Value: testenv.Noise(400_000)}}
 	c.writeWithFranz(l, func(number int) []kgo.RecordHeader {
 		if number < 6 {
 			return ballast

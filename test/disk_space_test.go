@@ -57,7 +57,7 @@ func (r *smallCluster) sendUntilFull() {
 	send := func(size int) bool {
 		ctx, cancel := context.WithTimeout(r.t.Context(), time.Second)
 		defer cancel()
-		_, err := r.c.SendMessages(ctx, loadStream, loadTopic, galgo.ToPartition(0), []galgo.Message{{Payload: make([]byte, size)}})
+		_, err := r.c.SendMessages(ctx, loadStream, loadTopic, galgo.ToPartition(0), []galgo.Message{{Payload: testenv.Noise(size)}})
 		return err == nil
 	}
 	until(r.t, "the status names the full disks", func() bool {

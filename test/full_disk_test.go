@@ -3,7 +3,6 @@
 package test
 
 import (
-	"bytes"
 	"context"
 	"io"
 	"net/http"
@@ -80,7 +79,7 @@ func sendBulk(ctx context.Context, c *client.Client, n int) int {
 	return n
 }
 
-func bulkPayload(i int) []byte { return bytes.Repeat([]byte{byte(i)}, 300<<10) }
+func bulkPayload(i int) []byte { return testenv.NoiseOf(uint64(byte(i)), 300<<10) }
 
 // The disk fills under a server whose files share their blocks with a backup. The server stays, or
 // is stopped or killed and started on the full disk. It resumes when there is disk space, and has every

@@ -92,9 +92,11 @@ func (s *server) mustHaveSurvived(err error) {
 
 // sendMebibytes sends n batches of 1 MiB, one after the other.
 func sendMebibytes(t *testing.T, c *client.Client, partition uint32, n int) error {
-	payload := make([]byte, 16<<10)
+	var batch []galgo.Message
+	for payload := range slices.Chunk(noise()[:1<<20], 16<<10) {
+		batch = append(batch, galgo.Message{Payload: payload})
+	}
 	for range n {
-		batch := slices.Repeat([]galgo.Message{{Payload: payload}}, 64)
 		if _, err := c.SendMessages(t.Context(), loadStream, loadTopic, galgo.ToPartition(partition), batch); err != nil {
 			return err
 		}

@@ -111,7 +111,7 @@ func (h *neighbourhood) furnish() {
 	for range 32 {
 		messages := make([]galgo.Message, 40)
 		for i := range messages {
-			messages[i].Payload = bytes.Repeat([]byte("x"), 50_000)
+			messages[i].Payload = testenv.Noise(50_000)
 		}
 		h.must(root.SendMessages(ctx, flatStream, galgo.NamedID("backlog"), galgo.ToPartition(0), messages))
 	}

@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testutil/testenv"
 )
 
 // BenchmarkTenTimes gives one node a job, and another one ten times that job. It reports how many times as much that takes
@@ -91,7 +92,7 @@ func storeAndRead(b *testing.B, s *server, mebibytes int) {
 	stream, topic := createTopic(b, c, 1)
 	messages := make([]galgo.Message, 1024)
 	for i := range messages {
-		messages[i].Payload = make([]byte, 1024)
+		messages[i].Payload = testenv.Noise(1024)
 	}
 	for range mebibytes {
 		_, err := c.SendMessages(b.Context(), stream, topic, galgo.ToPartition(0), messages)

@@ -30,6 +30,7 @@ import (
 	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/memstore"
 	"galgo/internal/sys/clock"
+	"galgo/internal/testutil/testenv"
 )
 
 // tiered is a cluster in virtual time, with all protocols and a store in memory.
@@ -117,7 +118,7 @@ func (v *tiered) fill(localRetention string) (marks []string) {
 			mark = fmt.Sprint("mark-", n)
 			marks = append(marks, mark)
 		}
-		value := fmt.Appendf(nil, `{"n":%d,"mark":%q,"text":"%s"}`, n, mark, strings.Repeat("x", 80_000))
+		value := fmt.Appendf(nil, `{"n":%d,"mark":%q,"text":"%s"}`, n, mark, testenv.Noise(80_000))
 		check(t, k.BeginTransaction())
 		check(t, k.ProduceSync(ctx, &kgo.Record{Topic: "s.t", Value: value, Timestamp: tieredEpoch.Add(time.Duration(n) * time.Second)}).FirstErr())
 		check(t, k.EndTransaction(ctx, kgo.TransactionEndTry(commit)))

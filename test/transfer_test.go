@@ -60,7 +60,7 @@ func (b *busyCluster) fill(size uint64) {
 	const senders = 8
 	messages := make([]galgo.Message, min(max(size/uint64(b.partitions)/busyMessage, 1), 500))
 	for i := range messages {
-		messages[i].Payload = make([]byte, busyMessage)
+		messages[i].Payload = testenv.Noise(busyMessage)
 	}
 	var all sync.WaitGroup
 	for first := range uint64(senders) {
@@ -88,7 +88,7 @@ func (b *busyCluster) produce(perSecond int) {
 		all.Go(func() {
 			for ; ctx.Err() == nil; <-ticker.C {
 				began := time.Now()
-				if _, err := c.SendMessages(context.Background(), loadStream, loadTopic, galgo.ToPartition(0), []galgo.Message{{Payload: make([]byte, busyMessage)}}); err != nil {
+				if _, err := c.SendMessages(context.Background(), loadStream, loadTopic, galgo.ToPartition(0), []galgo.Message{{Payload: testenv.Noise(busyMessage)}}); err != nil {
 					b.t.Error(err)
 					return
 				}

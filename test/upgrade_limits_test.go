@@ -11,6 +11,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testutil/testenv"
 )
 
 // limitedTopics have each kind of limit, with each kind of idle reader that might hold their messages.
@@ -64,6 +65,9 @@ func (r *release) sendTo(c *client.Client, topic, key string, large bool) {
 	values := []string{"one", "two", "three"}
 	if large {
 		values = slices.Repeat([]string{directPayload}, 9)
+	}
+	if large && key == probeKey { // They must fill the segments of a node that compresses too.
+		values = slices.Repeat([]string{string(testenv.Noise(len(directPayload)))}, 9)
 	}
 	w := client.NewWriter(c, client.WriterConfig{Topic: topic})
 	for _, value := range values {

@@ -16,6 +16,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/testutil/testenv"
 )
 
 func TestRecordsComeBackUnchanged(t *testing.T) {
@@ -175,7 +176,7 @@ func TestReaderReportsWhatRetentionHasDeleted(t *testing.T) {
 		s.lag(told)
 		s.lag(failing)
 		for range 4 {
-			s.write(0, strings.Repeat("x", 600_000))
+			s.write(0, string(testenv.Noise(600_000)))
 		}
 		var first uint64
 		for first == 0 {

@@ -76,6 +76,9 @@ func TestWriterCompresses(t *testing.T) {
 		name := fmt.Sprint("shop.", codec)
 		created, err := s.admin.Admin().CreateTopic(t.Context(), client.TopicSpec{Name: name, Partitions: 1})
 		s.must(err)
+		if codec == 0 {
+			s.must(s.admin.Admin().AlterConfigs(t.Context(), name, map[string]*string{"compression.type": new("uncompressed")}))
+		}
 		s.writeNumbered(client.WriterConfig{Topic: name, Compression: codec}, 500)
 		s.wantNumbered(name, 500, false)
 		topic, err := s.admin.Topic(t.Context(), shopID, galgo.NumericID(created.ID))

@@ -7,6 +7,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/client/galgotest"
+	"galgo/internal/testutil/testenv"
 )
 
 // Statistics count the messages that exist: a purge removes those of a topic, and a deletion those
@@ -25,7 +26,7 @@ func TestStatsAfterAPurgeAndADeletion(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range sent {
-			if _, err := c.SendMessages(ctx, stream, galgo.NamedID(name), galgo.ToPartition(0), []galgo.Message{{Payload: make([]byte, size)}}); err != nil {
+			if _, err := c.SendMessages(ctx, stream, galgo.NamedID(name), galgo.ToPartition(0), []galgo.Message{{Payload: testenv.Noise(size)}}); err != nil {
 				t.Fatal(err)
 			}
 		}

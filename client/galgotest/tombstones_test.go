@@ -143,7 +143,7 @@ func TestASearchEndsWhileProducersOutrunIt(t *testing.T) {
 	var s *shop
 	produce := func(mib int) {
 		for range mib {
-			if _, err := s.admin.SendMessages(t.Context(), shopID, ordersID, galgo.ToPartition(0), []galgo.Message{{Payload: make([]byte, 1<<20)}}); err != nil {
+			if _, err := s.admin.SendMessages(t.Context(), shopID, ordersID, galgo.ToPartition(0), []galgo.Message{{Payload: testenv.Noise(1 << 20)}}); err != nil {
 				t.Error(err)
 			}
 		}

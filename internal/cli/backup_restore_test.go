@@ -19,6 +19,7 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/testutil/testenv"
 )
 
 // startWithStore runs a node that makes backups on request. An empty store leaves store.url unset.
@@ -170,7 +171,7 @@ func TestInterruptedRestoreGoesOnUntilItIsCancelled(t *testing.T) {
 	r := startWithStore(t, store)
 	r.all("topic create shop.orders")
 	for range 3 {
-		r.all("produce shop.orders " + strings.Repeat("x", 900_000))
+		r.all("produce shop.orders " + string(testenv.Noise(900_000)))
 	}
 	first := strings.TrimSpace(r.expect("backup create", ExitOK).stdout)
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"galgo/internal/config"
+	"galgo/internal/testutil/testenv"
 )
 
 // backUpOrders backs up three messages of shop.orders, of which the group billing has read one, and then reads the rest.
@@ -13,7 +14,7 @@ func backUpOrders(t *testing.T, store string) *backupRig {
 	r := startWithStore(t, store)
 	r.all("topic create shop.orders")
 	for range 3 {
-		r.all("produce shop.orders " + strings.Repeat("x", 900_000))
+		r.all("produce shop.orders " + string(testenv.Noise(900_000)))
 	}
 	r.all("consume shop.orders --group billing --from start -n 1", "backup create", "consume shop.orders --group billing --to end")
 	return r

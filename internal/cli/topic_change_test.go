@@ -10,6 +10,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/client/galgotest"
+	"galgo/internal/testutil/testenv"
 )
 
 // withKeyedTopic creates shop.t with 100 messages of 10 keys.
@@ -115,12 +116,20 @@ func TestTheForecastNamesUnfinishedJobs(t *testing.T) {
 	}
 }
 
+func largeLines(n int) string {
+	var lines strings.Builder
+	for range n {
+		fmt.Fprintf(&lines, "%s\n", testenv.Noise(60_000))
+	}
+	return lines.String()
+}
+
 func TestTheForecastOfASize(t *testing.T) {
 	t.Parallel()
 	environ := live(t, 1)
 	must(t, environ, "topic create shop.t --set segment.bytes=1MiB")
 	for range 6 {
-		if r := run(strings.Fields("produce shop.t"), environ, strings.Repeat(strings.Repeat("x", 60_000)+"\n", 10)); r.status != 0 {
+		if r := run(strings.Fields("produce shop.t"), environ, largeLines(10)); r.status != 0 {
 			t.Fatal(r.stderr)
 		}
 	}
@@ -138,7 +147,7 @@ func TestTheForecastOfASegmentThatIsTooLarge(t *testing.T) {
 	environ := live(t, 1)
 	must(t, environ, "topic create shop.t")
 	produce := func(n int) {
-		r := run(strings.Fields("produce shop.t"), environ, strings.Repeat(strings.Repeat("x", 60_000)+"\n", n))
+		r := run(strings.Fields("produce shop.t"), environ, largeLines(n))
 		if r.status != 0 {
 			t.Fatal(r.stderr)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testutil/testenv"
 )
 
 // newCompacted is newCopying with compacted topics. The server runs a pass whenever a segment is full.
@@ -37,7 +38,7 @@ func (x *copying) put(topic string, pairs ...string) {
 // compact fills the open segment of s/from with one message, and waits for the pass.
 func (x *copying) compact() {
 	x.Helper()
-	x.put("from", "large="+strings.Repeat("x", 1<<20))
+	x.put("from", "large="+string(testenv.Noise(1<<20)))
 	x.awaitPass("from")
 }
 
@@ -89,7 +90,7 @@ func TestImportResumesInACompactedTopic(t *testing.T) {
 	for i, key := range []string{"a", "b", "a", "a", "large", "c"} {
 		value := fmt.Sprint(i)
 		if key == "large" {
-			value = strings.Repeat("x", 1<<20)
+			value = string(testenv.Noise(1 << 20))
 		}
 		lines = append(lines, fmt.Sprintf(`{"key":{"text":%q},"payload":{"text":%q}}`+"\n", key, value))
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"galgo/internal/protocol/kafka/kafkatest"
+	"galgo/internal/testutil/testenv"
 )
 
 func TestATopicShowsOnlyWhatHasAnEffect(t *testing.T) {
@@ -30,7 +31,7 @@ func TestOnePollThatHoldsSegmentsIsNamed(t *testing.T) {
 	environ := live(t, 1)
 	must(t, environ, "topic create orders small 1 --set segment_size=1MiB")
 	for range 5 {
-		must(t, environ, "message send orders small -p 0 "+strings.Repeat("m", 600<<10))
+		must(t, environ, "message send orders small -p 0 "+string(testenv.Noise(600<<10)))
 	}
 	must(t, environ, "message poll orders small 0 --next --auto-commit -m 1")
 	r := must(t, environ, "segment delete orders small 0 5 --yes")

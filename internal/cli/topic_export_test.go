@@ -210,7 +210,7 @@ func TestExportRefuses(t *testing.T) {
 func TestRetentionDuringExportAndImport(t *testing.T) {
 	t.Parallel()
 	x := newCopying(t)
-	large := galgo.Message{Payload: []byte(strings.Repeat("x", 1<<20))}
+	large := galgo.Message{Payload: testenv.Noise(1 << 20)}
 	x.fill(0, large, galgo.Message{Payload: []byte("stays")})
 	whole := x.must("topic export s from").stdout
 	x.write(whole[:1000])

@@ -214,7 +214,7 @@ func (r *retentionRig) addReader(topic string) (isUnread bool) {
 
 func (r *retentionRig) probe(producer *kgo.Client, topic string, batches int) {
 	for i := range batches {
-		record := &kgo.Record{Topic: topic, Key: fmt.Append(nil, i), Value: make([]byte, probeBatchBytes)}
+		record := &kgo.Record{Topic: topic, Key: fmt.Append(nil, i), Value: testenv.Noise(probeBatchBytes)}
 		noError(r.t, producer.ProduceSync(r.t.Context(), record).FirstErr())
 	}
 }

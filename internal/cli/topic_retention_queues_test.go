@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"galgo/client"
+	"galgo/internal/testutil/testenv"
 )
 
 // queueWithDeadLetter creates the queue crew, and rejects one message.
@@ -29,7 +30,7 @@ func TestDeadLetterOutlastsRetentionAlone(t *testing.T) {
 	must(t, environ, "topic create orders small 1 -m 1MiB --keep-unread")
 	must(t, environ, "message send orders small -p 0 poison")
 	q := queueWithDeadLetter(t, environ, "orders.small")
-	send := "message send orders small -p 0 " + strings.Repeat("m", 100<<10)
+	send := "message send orders small -p 0 " + string(testenv.Noise(100<<10))
 	for range 20 {
 		must(t, environ, send)
 	}

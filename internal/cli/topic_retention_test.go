@@ -9,13 +9,14 @@ import (
 	"galgo/client/clienttest"
 	"galgo/internal/api/adminapi"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/testutil/testenv"
 )
 
 func TestHeldRetentionIsExplained(t *testing.T) {
 	t.Parallel()
 	environ := live(t, 1)
 	must(t, environ, "topic create orders small 1 -m 1MiB --keep-unread")
-	send := "message send orders small -p 0 " + strings.Repeat("m", 100<<10)
+	send := "message send orders small -p 0 " + string(testenv.Noise(100<<10))
 	must(t, environ, send)
 	must(t, environ, "offset set 7 orders small 0 0")
 	for range 20 {
@@ -58,7 +59,7 @@ func TestSegmentDeleteCounts(t *testing.T) {
 	environ := live(t, 1)
 	must(t, environ, "topic create orders small 1 --set segment_size=1MiB")
 	for range 5 {
-		must(t, environ, "message send orders small -p 0 "+strings.Repeat("m", 600<<10))
+		must(t, environ, "message send orders small -p 0 "+string(testenv.Noise(600<<10)))
 	}
 	if r := must(t, environ, "segment delete orders small 0 5 --yes"); !strings.Contains(r.stderr, "Deleted 2 segments with 4 messages") || !strings.Contains(r.stderr, "The active segment is not deleted") {
 		t.Error(r.stderr)

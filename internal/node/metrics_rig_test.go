@@ -21,6 +21,7 @@ import (
 	"galgo/internal/message/compression"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/testutil/memnet"
+	"galgo/internal/testutil/testenv"
 )
 
 // watched runs the nodes n0, n1, ... in virtual time, and scrapes them.
@@ -95,7 +96,7 @@ func (w *watched) addTopic(c *client.Client, name string) {
 
 func (w *watched) send(c *client.Client, topic galgo.Identifier, times, size int) (err error) {
 	for i := 0; i < times && err == nil; i++ {
-		_, err = c.SendMessages(w.Context(), shop, topic, galgo.ToPartition(0), []galgo.Message{{Payload: make([]byte, size)}})
+		_, err = c.SendMessages(w.Context(), shop, topic, galgo.ToPartition(0), []galgo.Message{{Payload: testenv.Noise(size)}})
 	}
 	return err
 }

@@ -156,11 +156,11 @@ func (d *disaster) createTopic(c *client.Client, partitions uint32) {
 func (d *disaster) send(c *client.Client, partition uint32, letters string) {
 	d.Helper()
 	for _, letter := range []byte(letters) {
-		size := 64
+		payload := bytes.Repeat([]byte{letter}, 64)
 		if letter < 'a' {
-			size = int(d.cfg[0].Partition.WriteOnceFrom)
+			payload = append(payload, testenv.Noise(int(d.cfg[0].Partition.WriteOnceFrom))...)
 		}
-		d.must(c.SendMessages(d.Context(), streamS, topicT, galgo.ToPartition(partition), []galgo.Message{{Payload: bytes.Repeat([]byte{letter}, size)}}))
+		d.must(c.SendMessages(d.Context(), streamS, topicT, galgo.ToPartition(partition), []galgo.Message{{Payload: payload}}))
 	}
 }
 

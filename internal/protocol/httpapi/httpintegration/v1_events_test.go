@@ -3,11 +3,11 @@ package httpintegration
 import (
 	"encoding/json"
 	"fmt"
-	"strings"
 	"sync"
 	"testing"
 
 	"galgo"
+	"galgo/internal/testutil/testenv"
 )
 
 const follow = "GET " + topic + "/events"
@@ -40,7 +40,7 @@ func TestEventsSayWhatIsLeftOut(t *testing.T) {
 		return listen(t, n.Open(follow+"?partition=0&preview=5", "", "Last-Event-ID: "+id))
 	}
 	empty := resume("").want("position", "").id
-	send(n, 0, "a", strings.Repeat("b", 1<<20), "c")
+	send(n, 0, "a", string(testenv.Noise(1<<20)), "c")
 	must(t, n.Client().DeleteSegments(t.Context(), streamID, topicID, 0, 1))
 	eventually(n, "GET "+topic, `"first_offset":2`)
 	feed := resume(empty).want("gap", `"reason":"retention","count":2`).want("message", `"c"`)

@@ -20,6 +20,7 @@ import (
 	"galgo/internal/broker/auth"
 	"galgo/internal/config"
 	"galgo/internal/protocol/httpapi/apitest"
+	"galgo/internal/testutil/testenv"
 )
 
 const restoredTopic = "/v1/streams/shop/topics/orders"
@@ -35,7 +36,7 @@ func awaitText(t *testing.T, n *apitest.Node, line, text string) {
 
 func sendLarge(n *apitest.Node, messages int) {
 	for range messages {
-		n.Do("POST "+restoredTopic+"/messages", fmt.Sprintf(`{"messages":[{"text":%q}]}`, strings.Repeat("x", 100_000))).Want(http.StatusOK)
+		n.Do("POST "+restoredTopic+"/messages", fmt.Sprintf(`{"messages":[{"text":%q}]}`, testenv.Noise(100_000))).Want(http.StatusOK)
 	}
 }
 

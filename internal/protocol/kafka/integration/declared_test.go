@@ -186,7 +186,7 @@ func TestSegmentBytesCanBeRaised(t *testing.T) {
 	c := crewAt(t, withTopic(kafkatest.Start(t, withoutRetention), 1, "segment.bytes=1048576"))
 	sendMiB := func(n int) {
 		for range n {
-			_, err := c.own.SendMessages(t.Context(), kafkaStream, topicT, galgo.ToPartition(0), []galgo.Message{{Payload: make([]byte, 1<<20)}})
+			_, err := c.own.SendMessages(t.Context(), kafkaStream, topicT, galgo.ToPartition(0), []galgo.Message{{Payload: testenv.Noise(1 << 20)}})
 			c.ok(err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"galgo/internal/protocol/kafka/kafkatest"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testutil/testenv"
 )
 
 const backlogBatch = 400 << 10
@@ -54,7 +55,7 @@ func TestBacklogIsReadAhead(t *testing.T) {
 	}), 1)
 	admin, c := newCrew(t, n), n.Dial()
 	for range 12 {
-		mustProduce(t, c, 0, batchOf(kmsg.Record{Value: make([]byte, backlogBatch)}))
+		mustProduce(t, c, 0, batchOf(kmsg.Record{Value: testenv.Noise(backlogBatch)}))
 	}
 	fetch := func(c *kafkatest.Conn, offset int64) kmsg.Response {
 		q := fetchOf(offset)
