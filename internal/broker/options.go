@@ -100,6 +100,8 @@ type Options struct {
 
 	// ReadAheadMax is how many connections may read ahead at a time. 0: half of the CPUs.
 	ReadAheadMax int
+	// StoresAsSent turns Broker.CompressAtEntry off. The simulator compresses batches itself, with the same result on every CPU.
+	StoresAsSent bool
 
 	// Cold has the segments that are in the object store. Without it their reads fail with a retriable error.
 	Cold partition.ColdSource

@@ -117,18 +117,6 @@ func (d *Destination) Choose(p galgo.Partitioning) (PartitionRef, galgo.Code) {
 	return to, galgo.CodeOK
 }
 
-// StoredCodec returns the codec with which a topic stores a batch that its producer has compressed with the given one.
-// The config compression.type overrides the producer, and the option compression_algorithm applies to uncompressed batches.
-func StoredCodec(t *metadata.Topic, produced compression.Codec) compression.Codec {
-	switch configured, set := compression.Named(t.Options.Configs.Get(schema.ConfigCompression)); {
-	case set:
-		return configured
-	case produced == compression.None && t.Options.Compression == galgo.CompressionGzip:
-		return compression.Gzip
-	}
-	return produced
-}
-
 // Batch is a batch of messages to be stored in one partition.
 type Batch struct {
 	To PartitionRef
@@ -174,13 +162,6 @@ func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 	outboxes.Put(out)
 }
 
-// replace takes the result of compressing the records. That is smaller, unless it is the same.
-func (b *Batch) replace(compressed batch.Batch) {
-	if len(compressed) < len(b.Records) {
-		b.Records, b.Borrowed, b.Memory = compressed, false, nil
-	}
-}
-
 // Outbox holds the batches of a request until Conn.Flush, so that each shard is woken once for them. The zero value is empty.
 type Outbox struct{ sends []partition.Send }
 
@@ -219,9 +200,7 @@ func (c *Conn) Add(out *Outbox, s *Session, b *Batch, done func(partition.SendRe
 		return
 	default:
 		c.broker.counters.received(b.Records)
-		if b.To.codec != compression.None {
-			b.replace(c.broker.compression.Compress(b.Records, b.To.codec))
-		}
+		c.broker.compress(b)
 	}
 	out.sends = append(out.sends, partition.Send{})
 	to := &out.sends[len(out.sends)-1] // A literal would be copied twice.

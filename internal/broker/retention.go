@@ -47,15 +47,17 @@ type Holds struct {
 // TopicRetention explains why a topic retains its messages.
 type TopicRetention struct {
 	Holds
-	Hidden *adminapi.HiddenMessages `json:"hidden,omitempty"`
-	Tier   *adminapi.TierSizes      `json:"tier,omitempty"`
+	SentBytes uint64                   `json:"sent_bytes,omitempty"` // 0 unless nodes have compressed batches
+	Hidden    *adminapi.HiddenMessages `json:"hidden,omitempty"`
+	Tier      *adminapi.TierSizes      `json:"tier,omitempty"`
 	// Compaction is set only by RetentionOf.
 	Compaction *TopicCompaction `json:"compaction,omitempty"`
 }
 
 // Retention explains the retention of a topic that the query has found.
 func (q *Query) Retention(t *metadata.Topic) TopicRetention {
-	r := TopicRetention{Holds: q.Holds(t), Tier: q.Tier(t)}
+	r := TotalsOf(q, t).Stored()
+	r.Holds = q.Holds(t)
 	q.conn.fetcher.Metered(q.payerOf(), func() { r.Hidden = q.hiddenIn(t) })
 	return r
 }

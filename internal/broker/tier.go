@@ -21,9 +21,7 @@ func addToTier(sum *adminapi.TierSizes, f *partition.Snapshot, tiered bool) {
 	}
 }
 
-// Tier returns nil unless a topic that the query has found has local_retention or cold segments.
-func (q *Query) Tier(t *metadata.Topic) *adminapi.TierSizes { return q.tierBy(t, q.StatsOf) }
-
+// tierBy returns nil unless a topic has local_retention or cold segments.
 func (q *Query) tierBy(t *metadata.Topic, stats func(*metadata.Partition) partition.Snapshot) *adminapi.TierSizes {
 	if !t.Options.Configs.Tiered() && q.view.Backups().Last == 0 { // Nothing was ever uploaded.
 		return nil
@@ -31,11 +29,21 @@ func (q *Query) tierBy(t *metadata.Topic, stats func(*metadata.Partition) partit
 	return totalsBy(q.view, t, stats).Tier
 }
 
-// TopicTotals has the results of Query.Size and Query.Tier for a topic.
+// TopicTotals sums up the statistics of the partitions of a topic.
 type TopicTotals struct {
 	Bytes, Messages uint64
+	Shrinkage       uint64 // see partition.Snapshot
 	CatchingUp      bool
 	Tier            *adminapi.TierSizes
+}
+
+// Stored returns the parts of a TopicRetention that follow from the totals.
+func (t TopicTotals) Stored() TopicRetention {
+	r := TopicRetention{Tier: t.Tier}
+	if t.Shrinkage > 0 {
+		r.SentBytes = t.Bytes + t.Shrinkage
+	}
+	return r
 }
 
 // TotalsOf reads the statistics of each partition once, so that the sizes agree.
@@ -46,6 +54,7 @@ func totalsBy(view *metadata.View, t *metadata.Topic, stats func(*metadata.Parti
 	for p := range view.Partitions(t) {
 		f := stats(p)
 		sum.Bytes, sum.Messages, sum.CatchingUp = sum.Bytes+f.SizeBytes, sum.Messages+f.Messages, sum.CatchingUp || f.CatchingUp
+		sum.Shrinkage += f.Shrinkage
 		if !f.Unknown {
 			addToTier(&tier, &f, tiered)
 		}
@@ -56,7 +65,7 @@ func totalsBy(view *metadata.View, t *metadata.Topic, stats func(*metadata.Parti
 	return sum
 }
 
-// TierOfAll is the sum of Tier, but asks other nodes only about topics with the option. It checks no permission.
+// TierOfAll is the sum of TopicTotals.Tier, but asks other nodes only about topics with the option. It checks no permission.
 func (q *Query) TierOfAll() *adminapi.TierSizes {
 	own := func(p *metadata.Partition) partition.Snapshot {
 		f, _ := q.conn.broker.ownStats(q.view, p)

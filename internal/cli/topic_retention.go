@@ -12,6 +12,9 @@ import (
 
 // addRetention adds to a topic's properties where its messages are, and the consumers that hold back its retention.
 func addRetention(t *table, r *client.TopicRetention) {
+	if r.SentBytes > 0 {
+		t.add(inBytes("Size as sent"), sizeCell(r.SentBytes))
+	}
 	addTier(t, r.Tier)
 	if h := r.Hidden; h != nil {
 		t.add("Messages that readers get", lagCell(client.Backlog{Lag: &h.Readable, AtMost: h.AtMost}))

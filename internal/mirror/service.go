@@ -55,7 +55,8 @@ type Options struct {
 	Copiers  func() []Copier // returns new ones
 	Defaults metadata.Defaults
 	BatchMax int
-	Memory   uint64 // see importer.Options
+	Memory   uint64                                  // see importer.Options
+	Compress func(group uint64, batch []byte) []byte // likewise
 	// Offers says what applications find on this node after they have moved here.
 	Offers func() Offers
 

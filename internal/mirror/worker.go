@@ -65,7 +65,7 @@ func (w *worker) follow(ctx context.Context, m *mirrors.Mirror) {
 		needed := newPrerequisites(l)
 		im := importer.New(importer.Options{
 			Mirror: m, Source: l.source, Rate: l.settings.Rate, BatchMax: w.BatchMax, Memory: w.Memory, Local: w.Local, View: w.Backend.View,
-			AwaitPrerequisites: needed.await, Stop: w.recordStops, Count: w.findings.count, Clock: w.Clock, Random: w.Random,
+			AwaitPrerequisites: needed.await, Stop: w.recordStops, Count: w.findings.count, Compress: w.Compress, Clock: w.Clock, Random: w.Random,
 		})
 		w.importer.Store(im)
 		tasks = append(tasks, im.Run, func(ctx context.Context) { w.coordinate(ctx, l, needed) })

@@ -17,6 +17,7 @@ import (
 func newMirrors(n *Node) *mirror.Service {
 	o := mirror.Options{
 		Backend: n.backend, Local: n.engine, Open: n.extras.openSource, Sealer: n.sealer, BatchMax: n.cfg.BatchLimit().Bytes, Memory: n.cfg.JobMemory(),
+		Compress: func(group uint64, batch []byte) []byte { return n.broker.CompressAtEntry(group, batch) },
 		Defaults: metadata.Defaults{
 			MinReplicas: n.cfg.Cluster.ReplicasFloor(), Unsynced: n.cfg.Partition.Durability == config.DurabilityMemory, CheckConfig: topics.CheckConfig,
 		},

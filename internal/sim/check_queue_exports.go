@@ -52,7 +52,7 @@ func (c *queueCheck) replaceCopy(by *checkedBackend, req *partition.SendRequest)
 		s := c.w.clientSet.clients[0].newSend(vsr.GroupID(req.Group))
 		s.count, s.number, s.routed, s.exporter = 1, req.Request, true, req.Client
 		s.client.record(s)
-		s.compress = false
+		s.compress, s.atEntry = false, false
 		i, c.copies[name] = len(c.copies[name]), append(c.copies[name], sentCopy{s, death, by})
 	}
 	s := c.copies[name][i]

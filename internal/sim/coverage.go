@@ -75,6 +75,7 @@ type Coverage struct {
 	Seals, AllExpired                                                   int // segments that were sealed early; partitions that retention emptied
 	SharedOps, SharedInTransactions                                     int // ops with several batches; their batches that belong to transactions
 	Compressed                                                          int // committed batches that are stored compressed
+	CompressedAtEntry                                                   int // those of them that readers get as they were sent
 	TransactionsCommitted, TransactionsAborted, OffsetsInTransactions   int
 	ProducersFenced, LateEndsRefused, AbortedRemoved                    int // of transactions; the last counts messages
 	AbortedRestored                                                     int // ranges of aborted or open transactions in restored partitions

@@ -53,7 +53,7 @@ func (n *node) startServices(members *groups.Members, revoking <-chan struct{}) 
 	}
 	n.backend = &checkedBackend{Backend: b, n: n, process: n.process, rng: rng}
 	n.broker = broker.New(broker.Options{
-		Hasher: plainPasswords{}, Logger: slog.New(slog.DiscardHandler), Clock: n.tasks, Random: randomBytes{rng}, ReadAheadMax: 1, Isolated: isolated, CannotServe: cannotServe,
+		Hasher: plainPasswords{}, Logger: slog.New(slog.DiscardHandler), Clock: n.tasks, Random: randomBytes{rng}, ReadAheadMax: 1, StoresAsSent: true, Isolated: isolated, CannotServe: cannotServe,
 		ReplyTimeout: duration(w.plan.work.replyTimeout), HeartbeatInterval: duration(w.plan.work.heartbeat),
 		Cold: n.cold, FullDisks: e.Replicas().FullDisks, OwnStats: e.Locator.OwnStats, Home: n.home(), Polls: groups.PollLimits{WaitingPerSession: sharedConnections},
 	}, n.backend)

@@ -59,6 +59,9 @@ func (m *model) decompressed(g *groupModel, op vsr.Op, b batch.Batch) (_ batch.B
 		return b, nil
 	}
 	m.w.cover.Compressed++
+	if compression.IsFromEntry(b) {
+		m.w.cover.CompressedAtEntry++
+	}
 	b, _, err = (*compression.Pool)(nil).Append(nil, b, compression.Selection{To: b.MessageCount(), Bytes: math.MaxInt})
 	return b, err
 }

@@ -8,6 +8,7 @@ import (
 	"galgo"
 	"galgo/internal/engine"
 	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
@@ -30,6 +31,7 @@ type sendRecord struct {
 	stored   []storedSend
 	over     bool
 	compress bool
+	atEntry  bool      // The node that receives it compresses it, if it has no codec.
 	routed   bool      // It was sent through the router.
 	sequence *sequence // of a Kafka producer or a strict one; else nil
 
@@ -95,7 +97,7 @@ func (c *client) record(s *sendRecord) {
 	}
 	s.drawKeys(p.compaction.keys)
 	s.drawDeliveries(c.w)
-	s.compress = c.w.compresses(s.serial)
+	s.compress, s.atEntry = c.w.compresses(s.serial), p.compression && s.serial%2 == 1
 	c.clientSet.sends = append(c.clientSet.sends, s)
 	c.w.cover.Sends++
 	s.floor = c.w.model.group(s.group).acked
@@ -146,7 +148,11 @@ func (s *sendRecord) batch() []byte {
 		panic(fmt.Sprintf("sim: bug: cannot encode batch %d: %v", s.serial, err))
 	}
 	if s.compress {
-		return s.compressed(b)
+		b = s.compressed(b)
+	}
+	// Few batches here would be large enough for a node. And a pool that had seen others might leave this one alone.
+	if s.atEntry && len(b) <= compression.SmallMax && (!batch.Batch(b).IsCompressed() || batch.Batch(b).Codec() == 0) {
+		return compression.NewPool(compression.Limits{Reproducible: true}).CompressAtEntry(b, 0)
 	}
 	return b
 }

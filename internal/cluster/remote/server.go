@@ -10,6 +10,7 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/message/compression"
 	"galgo/internal/partition"
 	"galgo/internal/sys/buffer"
 	"galgo/internal/sys/clock"
@@ -34,6 +35,7 @@ type Server struct {
 	clock  clock.Clock
 	cold   partition.ColdSource
 	memory atomic.Pointer[Memory]
+	pool   atomic.Pointer[compression.Pool]
 
 	mu    sync.Mutex
 	nodes [membership.NodesMax]servedNode
@@ -47,6 +49,9 @@ type Memory interface {
 
 // LimitMemory makes polls wait for memory, and get shorter when it is scarce.
 func (s *Server) LimitMemory(m Memory) { s.memory.Store(&m) }
+
+// DecompressIn makes polls share the slots and the cache of a pool.
+func (s *Server) DecompressIn(p *compression.Pool) { s.pool.Store(p) }
 
 // reserve lowers the size of a poll to the memory that it gets.
 func (s *Server) reserve(read *backend.Read) (release func()) {
@@ -204,7 +209,7 @@ func (s *Server) poll(read backend.Read, into *pollBuffer) []byte {
 		if r.Outcome != backend.ReadServed || r.Code != galgo.CodeOK {
 			return appendResult(nil, read.What, &r, nil)
 		}
-		plan.Decompression.PassThrough, plan.Cold = read.PassThrough, s.cold
+		plan.Decompression, plan.Cold = partition.Decompression{Pool: s.pool.Load(), PassThrough: read.PassThrough}, s.cold
 		var err error
 		read.Suspect, err = plan.ReadOrSuspect(reply)
 		_, corrupt := errors.AsType[*partition.CorruptionError](err)
@@ -215,7 +220,7 @@ func (s *Server) poll(read backend.Read, into *pollBuffer) []byte {
 			return appendResult(nil, read.What, &r, nil)
 		case err == nil:
 			r.Messages = partition.Received{Count: reply.Count, First: reply.First, Last: reply.Last, Selected: plan.Selected(), Earliest: plan.First}
-			return appendResult(buffer.Grow(nil, resultSize+partition.LossesSize+tierSize+messagesSize+reply.Bytes), read.What, &r, reply.Chunks)
+			return appendResult(buffer.Grow(nil, resultSize+partition.LossesSize+tierSize+shrinkageSize+messagesSize+reply.Bytes), read.What, &r, reply.Chunks)
 		case read.Suspect != nil, errors.Is(err, partition.ErrStale):
 		case corrupt:
 			r.Code = galgo.CodeCannotReadMessage

@@ -69,6 +69,7 @@ func (p *Parts) announceUploads(ctx context.Context) {
 func (s *Services) Attach(p *Parts) {
 	budget := p.Broker.Memory()
 	s.Remote.LimitMemory(budget.NewPart("remote_read_memory", budget.Size()/4))
+	s.Remote.DecompressIn(p.Broker.Compression())
 	s.parts.Store(p)
 }
 

@@ -26,7 +26,7 @@ func (p *Pool) CompressAtEntry(b batch.Batch, group uint64) (stored batch.Batch)
 	if !tries.includes(group, b) {
 		return b
 	}
-	p.with(p.compressors, len(b), func(buffer *[]byte) {
+	p.with(p.atEntry, len(b), func(buffer *[]byte) {
 		*buffer = p.encodeAtEntry((*buffer)[:cap(*buffer)], b.Body())
 		stored = b.WithCompressedBody(*buffer, uint8(AtEntry))
 	})

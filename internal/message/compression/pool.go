@@ -25,6 +25,7 @@ type Limits struct {
 // A Pool is safe for concurrent use. The nil Pool has no limit and no cache, for tools that read one batch at a time.
 type Pool struct {
 	compressors, decompressors *Slots[[]byte]
+	atEntry                    *Slots[[]byte] // so that no plain send waits for a slow codec
 	charge                     func(int64)
 	cache                      cache
 	encodeAtEntry              func(dst, src []byte) []byte
@@ -36,7 +37,7 @@ func NewPool(l Limits) *Pool {
 	slots := func(resource string) *Slots[[]byte] {
 		return NewSlots[[]byte](l.Budget, func() func() { return l.Wait(resource) })
 	}
-	p := &Pool{compressors: slots("compression"), decompressors: slots("decompression"), charge: l.Charge, encodeAtEntry: encoderAtEntry(l.Reproducible)}
+	p := &Pool{compressors: slots("compression"), decompressors: slots("decompression"), atEntry: slots("compression"), charge: l.Charge, encodeAtEntry: encoderAtEntry(l.Reproducible)}
 	p.cache.limit = min(cmp.Or(l.Budget/cacheFraction, cacheBytesMax), cacheBytesMax)
 	return p
 }

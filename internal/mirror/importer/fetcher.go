@@ -167,10 +167,14 @@ func (f *fetcher) passDeleted(ctx context.Context, c *partitionCopy, first uint6
 }
 
 func (f *fetcher) targetOf(c *partitionCopy) records.Target {
-	return records.Target{
+	to := records.Target{
 		Partition: uint32(c.name.Index), EpochBase: c.base, Next: c.Next, Time: c.Time,
 		Now: micros(f.o.Clock.Now()), Seed: f.o.Random(), Limit: f.o.BatchMax,
 	}
+	if f.o.Compress != nil {
+		to.Compress = func(b []byte) []byte { return f.o.Compress(c.group, b) }
+	}
+	return to
 }
 
 // tooLargeAdvice has the size of the batch only if that is the cause. A compressed one does not tell what it would take.

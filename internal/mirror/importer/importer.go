@@ -61,6 +61,7 @@ type Options struct {
 	AwaitPrerequisites func(context.Context) error
 	Stop               func(context.Context, []mirrors.Stop) error
 	Count              func(fetchedBytes int)
+	Compress           func(group uint64, batch []byte) []byte // see records.Target
 	Clock              clock.Clock
 	Random             func() uint64
 }

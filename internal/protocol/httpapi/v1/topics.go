@@ -102,7 +102,7 @@ func topicRow(q *broker.Query, e broker.Entry) topic {
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, ID: e.Topic.ID, Name: e.Topic.Name, CreatedAt: timestamp(e.Topic.CreatedAt),
 		PartitionCount: e.Topic.Partitions, Groups: e.Topic.ConsumerGroups, Messages: sum.Messages, Size: sum.Bytes, CatchingUp: sum.CatchingUp,
 		FullName: e.FullName(), KeyHash: e.Topic.Options.KeyHash.String(), Rate: rateOf(q, e.Topic), Retention: optional(retentionOf(q, e.Topic), q.May(metadata.RuleDescribeConfigs, e)), Restoring: restoring, Paused: paused,
-		Mirror: q.MirrorOf(e.Topic), Protected: q.View().IsProtected(e.Topic), TopicRetention: broker.TopicRetention{Tier: sum.Tier},
+		Mirror: q.MirrorOf(e.Topic), Protected: q.View().IsProtected(e.Topic), TopicRetention: sum.Stored(),
 		Can: rights{
 			"read": q.May(metadata.RulePoll, e), "send": q.May(metadata.RuleSend, e),
 			"manage": q.May(metadata.RuleManageTopic, e), "create_group": q.MayCreateGroupIn(e.Topic),

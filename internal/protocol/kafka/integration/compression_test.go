@@ -76,7 +76,8 @@ func TestWhichBatchesAreStoredCompressed(t *testing.T) {
 		compressed bool
 	}{
 		"by the producer":              {producer: lz4, compressed: true},
-		"by nobody":                    {producer: none},
+		"by the node":                  {producer: none, compressed: true},
+		"by nobody":                    {producer: none, configs: []string{"compression.type=uncompressed"}},
 		"against the producer":         {producer: lz4, configs: []string{"compression.type=uncompressed"}},
 		"with another codec":           {producer: lz4, configs: []string{"compression.type=zstd"}, compressed: true},
 		"by the config":                {producer: none, configs: []string{"compression.type=snappy"}, compressed: true},
@@ -84,7 +85,8 @@ func TestWhichBatchesAreStoredCompressed(t *testing.T) {
 		"for galgo, by the config":     {configs: []string{"compression.type=zstd"}, compressed: true},
 		"for galgo, by the option":     {gzip: true, compressed: true},
 		"for galgo, by the later name": {gzip: true, configs: []string{"compression.type=uncompressed"}, compressed: true},
-		"for galgo, without settings":  {},
+		"for galgo, by the node":       {compressed: true},
+		"for galgo, by nobody":         {configs: []string{"compression.type=uncompressed"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -98,6 +100,22 @@ func TestWhichBatchesAreStoredCompressed(t *testing.T) {
 			sendEvents(t, n, c.producer)
 			wantEvents(t, n, c.compressed)
 		})
+	}
+}
+
+// KafkaJS reads no snappy.
+func TestWhatTheNodeHasCompressedLeavesAsItWasSent(t *testing.T) {
+	t.Parallel()
+	n := withTopic(kafkatest.Start(t), 1)
+	sendEvents(t, n, new(kgo.NoCompression()))
+	for _, r := range readRecords(t, n, eventCount) {
+		if r.Attrs.CompressionType() != 0 {
+			t.Fatalf("record %d comes with the codec %d", r.Offset, r.Attrs.CompressionType())
+		}
+	}
+	r, err := n.Client().TopicRetention(t.Context(), galgo.NamedID("kafka"), galgo.NamedID("t"))
+	if err != nil || r.SentBytes < eventCount*eventSize || r.SentBytes > eventCount*(eventSize+20) {
+		t.Errorf("%d bytes of values count as %+v, %v", eventCount*eventSize, r, err)
 	}
 }
 
@@ -139,4 +157,11 @@ func TestUncompressedBatchesComeBackAsTheyCame(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestAStandbyTakesNoMoreDiskThanItsSource(t *testing.T) {
+	t.Parallel()
+	n := withTopic(kafkatest.Start(t), 1)
+	sendEvents(t, n, new(kgo.NoCompression()))
+	wantEvents(t, keyedAt(t, n).standby().Node, true)
 }

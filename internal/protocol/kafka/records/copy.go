@@ -27,6 +27,8 @@ type Target struct {
 	Time, Now uint64 // µs; Time is the last stamp
 	Seed      uint64 // of the message ids; it may be the same for all responses of a partition
 	Limit     int    // the node's largest batch
+	// Compress returns a batch as it is to be stored, which may be the same. It may be nil.
+	Compress func([]byte) []byte
 }
 
 // Run is the body of one OpImport: about 1 MiB at most, or one larger batch.
@@ -101,7 +103,7 @@ func (c *Copier) Next() (_ Run, err error) {
 	}
 	c.run.skipTo(c.to.Partition, c.to.Next)
 	run := c.run
-	if cap(run.Batches) > 2*len(run.Batches) { // Much was aborted. The partition keeps the memory, and counts only the length.
+	if cap(run.Batches) > 2*len(run.Batches) { // Much was aborted or compressed. The partition keeps the memory, and counts only the length.
 		run.Batches = bytes.Clone(run.Batches)
 	}
 	c.run, c.to.Time = Run{}, run.Time
@@ -226,6 +228,9 @@ func (c *Copier) appendWhole(offset uint64, size int) {
 	r.skipTo(c.to.Partition, offset)
 	start := len(r.Batches)
 	r.Batches = c.build(r.Batches, offset)
+	if c.to.Compress != nil {
+		r.Batches = append(r.Batches[:start], c.to.Compress(r.Batches[start:])...)
+	}
 	r.stamp(r.Batches[start:], c.to.Partition, c.stampAfter(r.Time))
 }
 

@@ -154,6 +154,7 @@ function Topic({ topic, tab, query }) {
     link('Details', 'details'),
   ];
   const note = [...contents(topic), count(topic.partition_count, 'partition'), `retention: ${retentionText(topic.retention)}`];
+  if (topic.sent_bytes) note.push(`${size(topic.sent_bytes)} as sent`);
   if (topic.tier) note.push(`${size(topic.tier.cold_bytes)} cold`);
   return html`
     <${Heading} title=${topicTitle(topic)} marks=${topicMarks(topic)} note=${note}>
