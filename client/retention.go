@@ -23,7 +23,7 @@ type TopicRetention struct {
 	Compaction *TopicCompaction `json:"compaction,omitempty"`
 	// Hidden is nil unless transactions keep stored messages from readers.
 	Hidden *HiddenMessages `json:"hidden,omitempty"`
-	// SentBytes is the size of the messages as clients send and get them. It is 0 unless the nodes have compressed some.
+	// SentBytes is the size of the messages as clients send and get them. It is 0 if the nodes have compressed none, and in a compacted topic.
 	SentBytes uint64 `json:"sent_bytes,omitempty"`
 	// Tier is nil unless the topic has local_retention or cold segments.
 	Tier *TierSizes `json:"tier,omitempty"`

@@ -47,7 +47,7 @@ type Holds struct {
 // TopicRetention explains why a topic retains its messages.
 type TopicRetention struct {
 	Holds
-	SentBytes uint64                   `json:"sent_bytes,omitempty"` // 0 unless nodes have compressed batches
+	SentBytes uint64                   `json:"sent_bytes,omitempty"` // 0 if nodes have compressed no batch, or compaction may have rewritten some
 	Hidden    *adminapi.HiddenMessages `json:"hidden,omitempty"`
 	Tier      *adminapi.TierSizes      `json:"tier,omitempty"`
 	// Compaction is set only by RetentionOf.

@@ -32,18 +32,14 @@ func (q *Query) tierBy(t *metadata.Topic, stats func(*metadata.Partition) partit
 // TopicTotals sums up the statistics of the partitions of a topic.
 type TopicTotals struct {
 	Bytes, Messages uint64
-	Shrinkage       uint64 // see partition.Snapshot
+	SentBytes       uint64 // see TopicRetention
 	CatchingUp      bool
 	Tier            *adminapi.TierSizes
 }
 
 // Stored returns the parts of a TopicRetention that follow from the totals.
 func (t TopicTotals) Stored() TopicRetention {
-	r := TopicRetention{Tier: t.Tier}
-	if t.Shrinkage > 0 {
-		r.SentBytes = t.Bytes + t.Shrinkage
-	}
-	return r
+	return TopicRetention{SentBytes: t.SentBytes, Tier: t.Tier}
 }
 
 // TotalsOf reads the statistics of each partition once, so that the sizes agree.
@@ -51,13 +47,17 @@ func TotalsOf(q *Query, t *metadata.Topic) TopicTotals { return totalsBy(q.view,
 
 func totalsBy(view *metadata.View, t *metadata.Topic, stats func(*metadata.Partition) partition.Snapshot) (sum TopicTotals) {
 	tier, tiered := adminapi.TierSizes{}, t.Options.Configs.Tiered()
+	shrinkage, rewritten := uint64(0), t.Options.Configs.Compacted()
 	for p := range view.Partitions(t) {
 		f := stats(p)
 		sum.Bytes, sum.Messages, sum.CatchingUp = sum.Bytes+f.SizeBytes, sum.Messages+f.Messages, sum.CatchingUp || f.CatchingUp
-		sum.Shrinkage += f.Shrinkage
+		shrinkage, rewritten = shrinkage+f.Shrinkage, rewritten || f.CleanedAt > 0
 		if !f.Unknown {
 			addToTier(&tier, &f, tiered)
 		}
+	}
+	if shrinkage > 0 && !rewritten { // A rewrite compresses in a way that no segment counts.
+		sum.SentBytes = sum.Bytes + shrinkage
 	}
 	if tiered || tier.Cold > 0 {
 		sum.Tier = new(tier)

@@ -117,6 +117,11 @@ func TestWhatTheNodeHasCompressedLeavesAsItWasSent(t *testing.T) {
 	if err != nil || r.SentBytes < eventCount*eventSize || r.SentBytes > eventCount*(eventSize+20) {
 		t.Errorf("%d bytes of values count as %+v, %v", eventCount*eventSize, r, err)
 	}
+	crewAt(t, n).succeeds(editOf(ofTopic, "t", "cleanup.policy=compact"))
+	r, err = n.Client().TopicRetention(t.Context(), galgo.NamedID("kafka"), galgo.NamedID("t"))
+	if err != nil || r.SentBytes != 0 {
+		t.Errorf("a compacted topic says %+v, %v", r, err)
+	}
 }
 
 // The stored size of the message is tiny, and so is the first reservation of the fetch. The budget cannot spare the rest.
