@@ -20,10 +20,11 @@ const (
 	featureQueues       feature = "queues"
 	featureMirrors      feature = "mirrors" // the cluster follows a source
 	featureTier         feature = "tier"    // topics have local_retention, and the cluster makes backups
+	featureShrink       feature = "shrink"  // nodes compress the batches that they receive
 )
 
 // features says how often a seed draws each feature. No draw depends on another, so that every
-// combination occurs. A feature takes most steps of its run, so about a third of the runs have none of the last five: those
+// combination occurs. A feature takes most steps of its run, so about a third of the runs have none from rebalance to tier: those
 // reach the rare states of consensus and storage.
 var features = []struct {
 	name  feature
@@ -38,6 +39,7 @@ var features = []struct {
 	{featureQueues, 4},
 	{featureMirrors, 8},
 	{featureTier, 5},
+	{featureShrink, 6},
 }
 
 // takeFeatures removes the names of features from the faults, and returns those of the run. Only options without any name draw
@@ -99,6 +101,7 @@ var traits = [][]trait{
 		{"queues", func(w *world) bool { return w.queues != nil }},
 		{"mirrors", func(w *world) bool { return w.mirrors != nil }},
 		{"tier", func(w *world) bool { return w.tier != nil }},
+		{"shrink", func(w *world) bool { return w.cover.CompressedAtEntry > 0 }},
 	},
 }
 

@@ -10,6 +10,7 @@ import (
 	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 )
@@ -97,7 +98,7 @@ func (c *client) record(s *sendRecord) {
 	}
 	s.drawKeys(p.compaction.keys)
 	s.drawDeliveries(c.w)
-	s.compress, s.atEntry = c.w.compresses(s.serial), p.compression && s.serial%2 == 1
+	s.compress, s.atEntry = c.w.compresses(s.serial), c.w.plan.features[featureShrink] && s.serial%4 > 0 && c.w.level().Has(schema.EntryCompression)
 	c.clientSet.sends = append(c.clientSet.sends, s)
 	c.w.cover.Sends++
 	s.floor = c.w.model.group(s.group).acked
