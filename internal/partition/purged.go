@@ -107,7 +107,11 @@ func (d *decoder) purges(c *Checkpoint) {
 	r := &c.purges
 	r.last = PurgedLog{d.Uint64("purged generation"), d.Uint64("purged end")}
 	n := d.Uint32("purged consumers")
-	d.FailIf("purge", r.last.End > 0 && r.last.Generation >= c.Generation || n > ConsumersMax)
+	if r.last.End == 0 { // A checkpoint of a later version has these fields even without a purge.
+		d.FailIf("purge", r.last.Generation > 0 || n > 0)
+	} else {
+		d.FailIf("purge", r.last.Generation >= c.Generation || n > ConsumersMax)
+	}
 	if !d.fits(n, purgedConsumerSize) {
 		return
 	}

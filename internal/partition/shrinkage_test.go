@@ -9,10 +9,19 @@ import (
 	"galgo/internal/message/compression"
 )
 
-func TestTheSizeAsSentFollowsTheSegments(t *testing.T) {
-	r := transactionRig(t)
+// sendShrunk stores a batch that the node has compressed, and returns it as it was sent.
+func (r *rig) sendShrunk() []byte {
 	sent, err := batch.Append(nil, []galgo.Message{{Payload: make([]byte, 20_000)}})
 	r.must(err)
+	body := compression.NewPool(compression.Limits{}).CompressAtEntry(sent, 1)
+	r.time += 10
+	r.mustApply(Entry{Timestamp: r.time, Operation: OpSend, Offset: r.m.Frontier().Stamp(body, r.time), Body: body})
+	return sent
+}
+
+func TestTheSizeAsSentFollowsTheSegments(t *testing.T) {
+	r := transactionRig(t)
+	var sent []byte
 	want := func(when string, batches int) {
 		t.Helper()
 		r.must(r.save())
@@ -23,9 +32,7 @@ func TestTheSizeAsSentFollowsTheSegments(t *testing.T) {
 		}
 	}
 	for base := range uint64(3) {
-		body := compression.NewPool(compression.Limits{}).CompressAtEntry(sent, 1)
-		r.time += 10
-		r.mustApply(Entry{Timestamp: r.time, Operation: OpSend, Offset: r.m.Frontier().Stamp(body, r.time), Body: body})
+		sent = r.sendShrunk()
 		r.mustApply(Entry{Operation: OpSeal, Body: AppendSeal(nil, base)})
 	}
 	want("after the sends", 3)
@@ -48,6 +55,21 @@ func TestAnAdoptionCarriesItsShrinkage(t *testing.T) {
 		_, err = DecodeAdoption(append(plain[:len(plain):len(plain)], end...))
 		if err == nil {
 			t.Errorf("the end %x is accepted", end)
+		}
+	}
+}
+
+func TestACheckpointWithoutAPurgeHasNoTraceOfOne(t *testing.T) {
+	r := transactionRig(t)
+	r.purge(2)
+	r.sendShrunk()
+	consumers := []purgedConsumer{{consumerKey{galgo.ConsumerSingle, 1}, 5}}
+	for name, record := range map[string]purgeRecord{"nothing": {}, "a generation": {last: PurgedLog{Generation: 1}}, "a consumer": {consumers: consumers}} {
+		c := r.m.State()
+		c.purges = record
+		_, err := DecodeCheckpoint(c.Append(nil))
+		if (err == nil) != (name == "nothing") {
+			t.Errorf("a checkpoint with %s of a purge: %v", name, err)
 		}
 	}
 }
