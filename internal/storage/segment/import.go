@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"galgo/internal/message/batch"
-	"galgo/internal/message/compression"
 )
 
 // Importer fills a store with batches that another store has held, for a restore or a mirror, or with a gap. Unlike Append, it takes many batches
@@ -42,16 +41,11 @@ func (im Importer) append(op Batch, served bool) {
 	first := st.next
 	for b := range batch.All(op.Body) {
 		r, _ := peekRecord(b)
-		seg, removed := st.active(r.base), uint64(r.count-b.Messages())
-		st.exclude(seg)
-		pos := seg.append(r.length, r.base, r.count, r.time, st.cfg.IndexInterval)
-		seg.sealed, seg.removed, seg.shrinkage = seg.size >= st.cfg.SegmentSize, seg.removed+removed, seg.shrinkage+compression.Shrinkage(b)
-		st.include(seg)
+		seg, pos := st.extend(&r, b)
 		st.tail.push(tailRun{
 			op: op.Op, sum: op.Sum, opSize: len(op.Body), body: b, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos, direct: direct,
-			removed: uint32(removed), evictFirst: !served || r.base > first,
+			removed: r.count - b.Messages(), evictFirst: !served || r.base > first,
 		})
-		st.next, st.time = r.end(), r.time
 	}
 	st.markDirectWritten()
 }

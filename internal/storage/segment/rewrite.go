@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"galgo/internal/message/batch"
-	"galgo/internal/message/compression"
 )
 
 // Rewriter builds the replacement of some consecutive sealed segments, its inputs, and swaps it in once it covers all
@@ -81,9 +80,7 @@ func (w *Rewriter) Append(edition uint64, b Batch) (_ Swap, ok bool) {
 	if r.base != s.next() || r.end() > w.last+1 || r.time <= s.time || r.time > newest || complete != (r.time == newest) {
 		return Swap{}, false
 	}
-	pos := s.append(r.length, r.base, r.count, r.time, st.cfg.IndexInterval)
-	s.removed += uint64(r.count - batch.Batch(b.Body).Messages())
-	s.shrinkage += compression.Shrinkage(b.Body)
+	pos := s.appendBatch(&r, b.Body, st.cfg.IndexInterval)
 	w.tail.push(tailRun{op: b.Op, sum: b.Sum, body: b.Body, base: r.base, count: r.count, time: r.time, seg: s, pos: pos})
 	defer st.publish()
 	if !complete {

@@ -5,6 +5,9 @@ import (
 	"sort"
 	"sync"
 	"sync/atomic"
+
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
 )
 
 // Suffixes of the files of a segment.
@@ -120,6 +123,13 @@ func (s *segment) append(size, base uint64, count uint32, time uint64, interval 
 	s.last = base + uint64(count) - 1
 	s.time = time
 	return pos
+}
+
+// appendBatch is append for a record whose bytes are at hand. It also counts what the header does not show.
+func (s *segment) appendBatch(r *recordHead, b batch.Batch, interval uint32) (pos uint64) {
+	s.removed += uint64(r.count - b.Messages())
+	s.shrinkage += compression.Shrinkage(b)
+	return s.append(r.length, r.base, r.count, r.time, interval)
 }
 
 // forgetSynced drops from memory the index entries that a sync has made durable.

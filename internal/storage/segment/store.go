@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"galgo/internal/message/compression"
+	"galgo/internal/message/batch"
 	"galgo/internal/sys/buffer"
 )
 
@@ -103,18 +103,24 @@ type Batch struct {
 // or SyncJob writes it. The batch that reaches Config.SegmentSize seals its segment.
 func (st *Store) Append(b Batch) {
 	r, _ := peekRecord(b.Body)
-	seg := st.active(r.base)
-	pos := seg.append(r.length, r.base, r.count, r.time, st.cfg.IndexInterval)
-	seg.sealed = seg.size >= st.cfg.SegmentSize
-	st.next, st.time = r.end(), r.time
-	shrinkage := compression.Shrinkage(b.Body)
-	st.bytes, st.shrinkage, seg.shrinkage = st.bytes+r.length, st.shrinkage+shrinkage, seg.shrinkage+shrinkage
+	seg, pos := st.extend(&r, b.Body)
 	if b.Follows && pos > 0 {
 		st.tail.extend(&r)
 	} else {
 		st.beginRun(&b, &r, seg, pos)
 	}
 	st.Evict(st.cfg.TailBytes)
+}
+
+// extend adds a batch to the active segment, or to a new one, and returns its place.
+func (st *Store) extend(r *recordHead, b batch.Batch) (seg *segment, pos uint64) {
+	seg = st.active(r.base)
+	st.exclude(seg)
+	pos = seg.appendBatch(r, b, st.cfg.IndexInterval)
+	seg.sealed = seg.size >= st.cfg.SegmentSize
+	st.include(seg)
+	st.next, st.time = r.end(), r.time
+	return seg, pos
 }
 
 func (st *Store) beginRun(b *Batch, r *recordHead, seg *segment, pos uint64) {
