@@ -23,7 +23,7 @@ TESTED = $(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles .Error}}{{
 # Half of a first make test is compiling, so it leaves out the tools of developers, and the largest of the packages whose
 # features it tests through whole nodes.
 LONG_PACKAGES = $(addprefix $(MODULE)/,$(addprefix internal/,sim engine metadata shard/data shard/meta backup/restore broker/admin \
-	broker/groups protocol/kafka protocol/httpapi/v1 protocol/httpapi/iggyapi sim/mutate tidy) \
+	broker/groups cli protocol/kafka protocol/httpapi/v1 protocol/httpapi/iggyapi sim/mutate tidy) \
 	test/clients test/gate test/packages test/runner)
 test: LEFT_OUT = $(if $(filter file,$(origin TESTS)),$(LONG_PACKAGES))
 TEST_SEED ?= 1
