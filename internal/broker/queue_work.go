@@ -251,7 +251,7 @@ func (w *Work) read(g *dispatch.Grant) (*dispatch.Grant, error) {
 	if len(g.Runs) == 0 { // Encode has given them back.
 		return nil, ErrorOf(galgo.CodeTransientNotAccepted)
 	}
-	charge, capacity, ok := g.Reserve(w.Growth*fetch.MeanSize(&g.Log.Stats), w.Growth*g.Size())
+	charge, capacity, ok := g.Reserve(w.Growth*g.Log.Stats.MeanSize(), w.Growth*g.Size())
 	if !ok {
 		return nil, ErrorOf(galgo.CodeTransientNotAccepted)
 	}

@@ -55,8 +55,8 @@ type TopicRetention struct {
 }
 
 // Retention explains the retention of a topic that the query has found.
-func (q *Query) Retention(t *metadata.Topic) TopicRetention {
-	r := TotalsOf(q, t).Stored()
+func (q *Query) Retention(t *metadata.Topic, totals TopicTotals) TopicRetention {
+	r := totals.Sizes()
 	r.Holds = q.Holds(t)
 	q.conn.fetcher.Metered(q.payerOf(), func() { r.Hidden = q.hiddenIn(t) })
 	return r
@@ -68,7 +68,7 @@ func (q *Query) RetentionOf(stream, topic galgo.Identifier) (*metadata.Topic, To
 	if code != galgo.CodeOK {
 		return nil, TopicRetention{}, code
 	}
-	r := q.Retention(t)
+	r := q.Retention(t, TotalsOf(q, t))
 	if r.Compaction = q.Compaction(t); r.Compaction != nil && (r.Compaction.unknown || !q.Reserve(int(t.Partitions)*partitionCompactionSize)) {
 		return nil, TopicRetention{}, galgo.CodeTransientNotAccepted
 	}

@@ -37,8 +37,8 @@ type TopicTotals struct {
 	Tier            *adminapi.TierSizes
 }
 
-// Stored returns the parts of a TopicRetention that follow from the totals.
-func (t TopicTotals) Stored() TopicRetention {
+// Sizes returns the parts of a TopicRetention that follow from the totals.
+func (t TopicTotals) Sizes() TopicRetention {
 	return TopicRetention{SentBytes: t.SentBytes, Tier: t.Tier}
 }
 

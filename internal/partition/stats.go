@@ -132,7 +132,7 @@ type Snapshot struct {
 func (s *Snapshot) SentBytes() uint64 { return s.SizeBytes + s.Shrinkage }
 
 // MeanSize returns the average of SentBytes for a message.
-func (s *Snapshot) MeanSize() uint64 { return s.SentBytes() / max(s.Messages, 1) }
+func (s *Snapshot) MeanSize() int64 { return int64(s.SentBytes() / max(s.Messages, 1)) }
 
 // StableOffset returns the offset at which the oldest open transaction begins, or else HighWatermark.
 func (s *Snapshot) StableOffset() uint64 { return s.EndOffset + s.Beyond.Aborted }

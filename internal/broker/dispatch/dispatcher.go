@@ -238,7 +238,7 @@ func (d *dispatcher) count(r *Request, stats *partition.Snapshot) uint64 {
 }
 
 func (d *dispatcher) guessedSize(stats *partition.Snapshot) int64 {
-	return max(fetch.MeanSize(stats), d.readSize.Load(), 1)
+	return max(stats.MeanSize(), d.readSize.Load(), 1)
 }
 
 // noteRead at most doubles the guess, so that a single large message hardly shrinks the takes of all workers.

@@ -57,7 +57,7 @@ func (c Caller) open(source Source, op policy.ACLOperation) (log fetch.Log, code
 }
 
 // Size estimates the bytes of the messages, for which the protocol reserves memory before Read.
-func (g *Grant) Size() int64 { return int64(queue.Count(g.Runs)) * (fetch.MeanSize(&g.Log.Stats) + 1) }
+func (g *Grant) Size() int64 { return int64(queue.Count(g.Runs)) * (g.Log.Stats.MeanSize() + 1) }
 
 // Await runs a wait for what the response needs. If that fails, or would use up much of the lease, it gives the messages back.
 func (g *Grant) Await(wait func(context.Context) bool) (ok bool) {

@@ -52,7 +52,7 @@ func (d *dispatcher) lookahead(stats *partition.Snapshot) uint64 {
 
 // lacking returns the number of messages by which a backlog is shorter than the keeper wants it.
 func (d *dispatcher) lacking(status *queue.Status, stats *partition.Snapshot) uint64 {
-	enough := uint64(min(lookaheadMessages, lookaheadBytes/(fetch.MeanSize(stats)+1)+1))
+	enough := uint64(min(lookaheadMessages, lookaheadBytes/(stats.MeanSize()+1)+1))
 	switch {
 	case d.service.isNeglected(status, neglectedAfter):
 		return 0
@@ -199,7 +199,7 @@ func (r *runner) readNew(found *scanner, wanted uint64, stats *partition.Snapsho
 }
 
 func (r *runner) readInto(ctx context.Context, found *scanner, wanted uint64, stats *partition.Snapshot) galgo.Code {
-	mean := fetch.MeanSize(stats) + 1
+	mean := stats.MeanSize() + 1
 	charge, capacity, ok := r.fetcher.Reserve(ctx, mean, min(scanReadBytes, mean*int64(min(r.unscanned(stats)+1, scanReadBytes))))
 	if !ok {
 		return galgo.CodeTransientNotAccepted

@@ -29,7 +29,7 @@ const (
 func (f *Fetcher) Count(ctx context.Context, p *metadata.Partition, stats *partition.Snapshot, from, to uint64) position.Count {
 	t := f.tally(ctx, p, stats, from, to)
 	bound := position.Count{Messages: t.Certain + t.Most, AtMost: t.Most > 0}
-	if t.Most == 0 || t.Most > countBytes/uint64(max(MeanSize(stats), 1)) {
+	if t.Most == 0 || t.Most > countBytes/uint64(max(stats.MeanSize(), 1)) {
 		return bound
 	}
 	n, read := t.Certain, 0

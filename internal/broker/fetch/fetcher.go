@@ -150,9 +150,6 @@ func retained(f *partition.Snapshot) position.Retained {
 	return position.Retained{Messages: f.Messages, End: f.HighWatermark()}
 }
 
-// MeanSize returns the average size of the messages of a partition.
-func MeanSize(f *partition.Snapshot) int64 { return int64(f.MeanSize()) }
-
 // Span is the offsets of a partition from First up to, but not including, End.
 type Span struct {
 	Generation uint64 // of the last purge, which restarts the offsets

@@ -94,7 +94,7 @@ func (f *Fetcher) poll(ctx context.Context, p *metadata.Partition, r Request, aw
 	if r.Holding {
 		reserving = expired
 	}
-	charge, capacity, ok := f.Reserve(reserving, max(MeanSize(&stats), awaited)*copies, max(estimateSize(&r.PollRequest, &stats), awaited)*copies)
+	charge, capacity, ok := f.Reserve(reserving, max(stats.MeanSize(), awaited)*copies, max(estimateSize(&r.PollRequest, &stats), awaited)*copies)
 	if !ok {
 		return nil, galgo.CodeTransientNotAccepted
 	}
@@ -149,7 +149,7 @@ func estimateSize(request *backend.PollRequest, stats *partition.Snapshot) int64
 	if stats.Messages == 0 {
 		return estimateMin
 	}
-	mean := stats.MeanSize() + 1
+	mean := uint64(stats.MeanSize()) + 1
 	wanted := min(uint64(request.Count)*2*mean, stats.SentBytes(), uint64(request.Bytes))
 	return int64(max(wanted, estimateMin))
 }

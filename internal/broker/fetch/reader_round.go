@@ -203,11 +203,11 @@ func (o *round) load(l *cursor, bytes int) galgo.Code {
 	count, keep := o.count, l.cold && len(o.cursors) > 1
 	if keep {
 		share := min(o.all.excerpts.share(len(o.cursors)), o.capacity)
-		count, bytes = uint32(int64(share)/(MeanSize(&f)+messageBytes))+1, max(share, windowMin)
+		count, bytes = uint32(int64(share)/(f.MeanSize()+messageBytes))+1, max(share, windowMin)
 	}
 	// A poll returns the oldest of the messages that it selects. To read backwards, estimate how many
 	// messages fit, and halve that until the poll reaches the mark.
-	back := min(uint64(count), uint64(bytes)/(f.MeanSize()+1)*3/4)
+	back := min(uint64(count), uint64(bytes)/uint64(f.MeanSize()+1)*3/4)
 	for ; ; back /= 2 {
 		request := backend.PollRequest{Strategy: galgo.FromOffset(l.Offset), Count: count, Bytes: bytes, SkipRemains: !o.fetcher.remains}
 		if o.reading.Backward {

@@ -156,7 +156,7 @@ func (s *timeSearch) scanIndexed(index *TimeIndex, log indexedLog, span Span) (c
 		}
 		next = s.pass(b)
 	}
-	if stats, _ := s.fetcher.backend.Stats(s.log.Group()); log.end == 0 && s.likely > next && min(s.likely-next, stats.Messages)*uint64(MeanSize(&stats)) > scanMax && !s.seemsAhead(next) {
+	if stats, _ := s.fetcher.backend.Stats(s.log.Group()); log.end == 0 && s.likely > next && min(s.likely-next, stats.Messages)*uint64(stats.MeanSize()) > scanMax && !s.seemsAhead(next) {
 		// The index cannot keep what this reads, so a long search is left to the scan below, whose retries make progress.
 		if b, full, code := s.read(s.likely, span.End, scanMax); !full || s.found != notFound {
 			s.pass(b)

@@ -142,7 +142,7 @@ func (f *fetching) measure(ctx context.Context) (enough bool) {
 			stats, from.present = f.c.fetcher.Stats(ctx, from.partition.Group)
 		}
 		n := stats.EndOffset - min(stats.EndOffset, max(from.from, stats.AfterRemains()))
-		size := n * uint64(fetch.MeanSize(&stats))
+		size := n * uint64(stats.MeanSize())
 		// A replica that cannot serve reads must not look like an idle one.
 		doubtful := from.present && (stats.Behind || stats.CatchingUp || !stats.Primary.Known)
 		from.end, from.arrived, from.ready, s.Current = stats.EndOffset, stats.Arrived, n > 0 || doubtful || from.cold, stats.CurrentOffset

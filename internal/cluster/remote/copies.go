@@ -131,7 +131,7 @@ func (c *partitionCopy) arrivedUntil(from membership.NodeID, s *partition.Snapsh
 	if from == c.source && s.Arrived >= c.stats.Arrived {
 		return max(s.Arrived-c.stats.Arrived, messages*batch.FrameHeaderSize)
 	}
-	return messages * max(s.MeanSize(), batch.FrameHeaderSize)
+	return messages * max(uint64(s.MeanSize()), batch.FrameHeaderSize)
 }
 
 // isCurrent reports whether the copy is recent, and has what the reads of this node must include.

@@ -180,7 +180,7 @@ func (f *fetching) readOnce(all []*fetchPartition, last bool) {
 			p.log.Uncommitted, p.log.EarlyCommits = f.uncommitted, true
 			p.has = offsetsOf(p.log.KnownSpan(), f.uncommitted)
 			if p.nearer < 0 && f.hasNewRecords(&p) {
-				expected, messageSize = expected+w.bytes, max(messageSize, fetch.MeanSize(stats))
+				expected, messageSize = expected+w.bytes, max(messageSize, stats.MeanSize())
 			}
 		}
 		if f.link.starved != nil && *f.link.starved == w.partitionName {

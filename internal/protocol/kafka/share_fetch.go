@@ -176,7 +176,7 @@ func (x *shareExchange) deliver(p *sharePart, grant *dispatch.Grant, limit int) 
 
 // read encodes the messages of a grant into the buffer of a fetch.
 func (p *sharePartition) read(f *fetching, grant *dispatch.Grant, limit int) galgo.Code {
-	least := max(fetch.MeanSize(&grant.Log.Stats), int64(p.readBytes))
+	least := max(grant.Log.Stats.MeanSize(), int64(p.readBytes))
 	charge, capacity, ok := grant.Reserve(least, max(least, grant.Size()*fetchCopies))
 	if f.charge = charge; !ok {
 		return galgo.CodeTransientNotAccepted

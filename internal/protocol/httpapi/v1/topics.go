@@ -96,13 +96,16 @@ type topicCompaction struct {
 }
 
 func topicRow(q *broker.Query, e broker.Entry) topic {
-	sum := broker.TotalsOf(q, e.Topic)
+	return topicWith(q, e, broker.TotalsOf(q, e.Topic))
+}
+
+func topicWith(q *broker.Query, e broker.Entry, sum broker.TopicTotals) topic {
 	restoring, paused := q.Restored(e.Topic)
 	return topic{
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, ID: e.Topic.ID, Name: e.Topic.Name, CreatedAt: timestamp(e.Topic.CreatedAt),
 		PartitionCount: e.Topic.Partitions, Groups: e.Topic.ConsumerGroups, Messages: sum.Messages, Size: sum.Bytes, CatchingUp: sum.CatchingUp,
 		FullName: e.FullName(), KeyHash: e.Topic.Options.KeyHash.String(), Rate: rateOf(q, e.Topic), Retention: optional(retentionOf(q, e.Topic), q.May(metadata.RuleDescribeConfigs, e)), Restoring: restoring, Paused: paused,
-		Mirror: q.MirrorOf(e.Topic), Protected: q.View().IsProtected(e.Topic), TopicRetention: sum.Stored(),
+		Mirror: q.MirrorOf(e.Topic), Protected: q.View().IsProtected(e.Topic), TopicRetention: sum.Sizes(),
 		Can: rights{
 			"read": q.May(metadata.RulePoll, e), "send": q.May(metadata.RuleSend, e),
 			"manage": q.May(metadata.RuleManageTopic, e), "create_group": q.MayCreateGroupIn(e.Topic),
@@ -128,11 +131,12 @@ func getTopic(r *request) error {
 	if err != nil {
 		return err
 	}
-	t := topicRow(q, e)
+	sum := broker.TotalsOf(q, e.Topic)
+	t := topicWith(q, e, sum)
 	if q.May(metadata.RuleDescribeConfigs, e) {
 		t.Description = topics.RulesOf(r.Conn).Resolve(e.Topic).Describe()
 		t.Options, err = optionsOf(e.Topic, t.Settings)
-		t.TopicRetention, t.Changeable = q.Retention(e.Topic), changeableOptions()
+		t.TopicRetention, t.Changeable = q.Retention(e.Topic, sum), changeableOptions()
 	}
 	if err != nil {
 		return err

@@ -229,7 +229,10 @@ func (c *Copier) appendWhole(offset uint64, size int) {
 	start := len(r.Batches)
 	r.Batches = c.build(r.Batches, offset)
 	if c.to.Compress != nil {
-		r.Batches = append(r.Batches[:start], c.to.Compress(r.Batches[start:])...)
+		stored := c.to.Compress(r.Batches[start:])
+		if start+len(stored) < len(r.Batches) {
+			r.Batches = append(r.Batches[:start], stored...)
+		}
 	}
 	r.stamp(r.Batches[start:], c.to.Partition, c.stampAfter(r.Time))
 }
