@@ -10,6 +10,7 @@ import (
 
 // The programs in the folder kafka use clients of Apache Kafka. They sign in with SASL PLAIN, over the transports sasl and
 // sasl-tls. Their producers are idempotent, and the programs do not retry. The topic t of a step is t.t for them.
+// A header of 200 bytes makes a hundred messages fill several batches of 8 KiB, which are large enough for a node to compress.
 // A member prints "assigned", how many partitions it has. CLIENT_FED is how many messages were fed before.
 
 func kafkaCatalog() []*published {
@@ -43,7 +44,7 @@ const kafkaStepMax = 6 * time.Minute
 var kafkaScenario = []step{
 	{signIn, kafkaStepMax, alone("login", exactly(facts{}))},
 	{"create", kafkaStepMax, alone("create", exactly(facts{"partitions": 3}))},
-	{"send, read", kafkaStepMax, alone("send", judgeSent)},
+	{"send, read", kafkaStepMax, (*scene).sendAndRead},
 	{"store offsets", kafkaStepMax, alone("offsets", exactly(facts{"stored": 42, "next": 42}))},
 	{"group", kafkaStepMax, (*scene).consumeAsGroup},
 	{"kill", kafkaStepMax, (*scene).surviveKillsExactlyOnce},

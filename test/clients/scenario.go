@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"galgo"
 )
 
 // scene is one client and one cluster.
@@ -53,7 +55,7 @@ const signIn = "sign in"
 var scenario = []step{
 	{signIn, time.Minute, alone("login", exactly(facts{}))},
 	{"create", time.Minute, alone("create", exactly(facts{"stream": "created", "topic": "created", "partitions": 3}))},
-	{"send, read", time.Minute, alone("send", judgeSent)},
+	{"send, read", time.Minute, (*scene).sendAndRead},
 	{"poll", time.Minute, alone("poll", exactly(facts{
 		"offset": numbers(40, 50), "time": numbers(50, 60), "first": numbers(0, 10), "last": numbers(90, 100),
 		"next": numbers(0, 10), "next again": numbers(10, 20),
@@ -77,6 +79,18 @@ func alone(name string, judge func(facts) error) act {
 		}
 		return remarks, judge(answer)
 	}
+}
+
+// sendAndRead also shows that the client reads batches which the nodes have compressed.
+func (s *scene) sendAndRead(ctx context.Context) ([]remark, error) {
+	remarks, err := alone("send", judgeSent)(s, ctx)
+	if err != nil {
+		return remarks, err
+	}
+	return remarks, until(ctx, "the nodes have compressed batches of the topic sent", func() bool {
+		r, err := s.cluster.own.TopicRetention(ctx, galgo.NamedID("sent"), galgo.NamedID("sent"))
+		return err == nil && r.SentBytes > 0
+	})
 }
 
 // feed is how many messages the step of that name sends, a quarter of them to each partition.

@@ -68,7 +68,7 @@ func dial(options ...kgo.Opt) *kgo.Client {
 		options = append(options, kgo.DialTLSConfig(&tls.Config{RootCAs: roots}))
 	}
 	return must(kgo.NewClient(append(options, kgo.SeedBrokers(strings.Split(os.Args[1], ",")...),
-		kgo.SASL(plain.Auth{User: "iggy", Pass: "iggy"}.AsMechanism()), kgo.ProducerBatchMaxBytes(512))...))
+		kgo.SASL(plain.Auth{User: "iggy", Pass: "iggy"}.AsMechanism()), kgo.ProducerBatchMaxBytes(8192), kgo.ProducerBatchCompression(kgo.NoCompression()))...))
 }
 
 func admin() *kadm.Client { return kadm.NewClient(dial()) }
@@ -83,7 +83,7 @@ func made(topic string, partitions int32) string {
 func sendHundred(c *kgo.Client, like kgo.Record, first int) {
 	var records []*kgo.Record
 	for n := range 100 {
-		like.Value, like.Headers = fmt.Append(nil, first+n), []kgo.RecordHeader{{Key: "from", Value: []byte("go")}}
+		like.Value, like.Headers = fmt.Append(nil, first+n), []kgo.RecordHeader{{Key: "from", Value: []byte(from)}}
 		records = append(records, new(like))
 	}
 	check(c.ProduceSync(ctx, records...).FirstErr())
@@ -98,6 +98,8 @@ func poll(c *kgo.Client) (numbers []int) {
 	return numbers
 }
 
+var from = strings.Repeat("go", 100)
+
 func sendAndRead() (partitions [3][]int, headers int) {
 	topic := made("sent.sent", 3)
 	c := dial(kgo.ConsumeTopics(topic))
@@ -107,7 +109,7 @@ func sendAndRead() (partitions [3][]int, headers int) {
 	for count := 0; count < 10_000; {
 		for _, r := range c.PollFetches(ctx).Records() {
 			partitions[r.Partition] = append(partitions[r.Partition], number(r))
-			if count++; len(r.Headers) == 1 && string(r.Headers[0].Value) == "go" {
+			if count++; len(r.Headers) == 1 && string(r.Headers[0].Value) == from {
 				headers++
 			}
 		}

@@ -7,7 +7,7 @@ import sys
 
 LIBRARY, ADDRESSES, TRANSPORT, STEP = sys.argv[1:]
 PROTOCOL = "SASL_SSL" if TRANSPORT == "sasl-tls" else "SASL_PLAINTEXT"
-HEADERS = [("from", b"python")]
+HEADERS = [("from", b"python" * 33)]
 
 
 class Confluent:
@@ -30,7 +30,7 @@ class Confluent:
 
     def send(self, topic, numbers, **where):
         if self.producer is None:
-            self.producer = self.k.Producer(self.settings | {"enable.idempotence": True, "batch.size": 512})
+            self.producer = self.k.Producer(self.settings | {"enable.idempotence": True, "batch.size": 8192})
         errors = []
         for n in numbers:
             self.producer.produce(topic, str(n), headers=HEADERS, on_delivery=lambda error, _: errors.append(error), **where)
@@ -75,7 +75,7 @@ class KafkaPython:
 
     def send(self, topic, numbers, **where):
         if self.producer is None:
-            self.producer = self.k.KafkaProducer(enable_idempotence=True, batch_size=512, **self.settings)
+            self.producer = self.k.KafkaProducer(enable_idempotence=True, batch_size=8192, **self.settings)
         for sent in [self.producer.send(topic, b"%d" % n, headers=HEADERS, **where) for n in numbers]:
             sent.get()
 

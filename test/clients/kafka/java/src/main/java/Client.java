@@ -11,7 +11,7 @@ import org.apache.kafka.common.serialization.*;
 
 /** The scenario of test/clients/kafka.go with Apache Kafka's own client. */
 public class Client {
-  static final byte[] FROM = "java".getBytes();
+  static final byte[] FROM = "java".repeat(50).getBytes();
   static final Map<String, Object> settings = new HashMap<>();
   static Producer<String, String> producer;
 
@@ -20,7 +20,7 @@ public class Client {
         "bootstrap.servers", args[0], "security.protocol", args[1].equals("sasl-tls") ? "SASL_SSL" : "SASL_PLAINTEXT",
         "ssl.truststore.type", "PEM", "ssl.truststore.location", System.getenv("CLIENT_CA"), "sasl.mechanism", "PLAIN",
         "sasl.jaas.config", "org.apache.kafka.common.security.plain.PlainLoginModule required username=iggy password=iggy;"));
-    settings.putAll(Map.of("enable.idempotence", true, "batch.size", 512, "auto.offset.reset", "earliest",
+    settings.putAll(Map.of("enable.idempotence", true, "batch.size", 8192, "auto.offset.reset", "earliest",
         "enable.auto.commit", false, "session.timeout.ms", 6000, "heartbeat.interval.ms", 500));
     var facts = new HashMap<String, Object>(Map.of("step", args[2]));
     try {
