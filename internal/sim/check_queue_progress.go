@@ -94,9 +94,34 @@ func sourcesIn(view *metadata.View) (sources []dispatch.Source) {
 // await waits until all queues have started, and have no message in some states. Unscanned messages count as backlog.
 func (d *queueDrain) await(rule, when string, states ...queue.State) {
 	d.w.logf("the queues go on %s", when)
-	if !d.w.runUntil(convergeTimeout, func() bool { return d.waitsFor(states) == "" }) {
-		d.fail(rule, "after %d s %s: %s%s", convergeTimeout/second, when, d.waitsFor(states), d.failedExports())
+	limit := int64(convergeTimeout)
+	if states[0] == queue.Backlog {
+		limit += d.unfinished() * timeForMessage
 	}
+	if !d.w.runUntil(limit, func() bool { return d.waitsFor(states) == "" }) {
+		d.fail(rule, "after %d s %s: %s%s", limit/second, when, d.waitsFor(states), d.failedExports())
+	}
+}
+
+// timeForMessage is what a drain may take for each message. In an ordered queue, each may need a take and an acknowledgement of its own.
+const timeForMessage = second / 50
+
+// unfinished counts the messages that workers have yet to finish, scanned or not.
+func (d *queueDrain) unfinished() (messages int64) {
+	for _, s := range d.sources {
+		g := d.w.model.group(vsr.GroupID(s.Partition.Group))
+		q := g.queues.find(s.Queue.ID)
+		if q == nil {
+			continue
+		}
+		messages += int64(g.next - min(g.next, q.next()))
+		for _, m := range q.all() {
+			if slices.Contains(unfinishedStates, m.state) {
+				messages++
+			}
+		}
+	}
+	return messages
 }
 
 func (d *queueDrain) failedExports() (text string) {
