@@ -156,11 +156,21 @@ func TestFastHandlersGetLargeBatches(t *testing.T) {
 	j.q = j.client(client.WithDialer(func(ctx context.Context, addr string) (net.Conn, error) {
 		return dialThrough(ctx, addr, func(*wire.RequestHeader) { calls.Add(1) })
 	})).Queue(orders, "created")
-	_, result := j.start(client.WorkerConfig{Concurrency: 32, IdleTimeout: 200 * time.Millisecond}, func(context.Context, *client.Delivery) error {
-		handled.Add(1)
+	all := make(chan struct{})
+	stop, result := j.start(client.WorkerConfig{Concurrency: 32}, func(context.Context, *client.Delivery) error {
+		if handled.Add(1) == n {
+			close(all)
+		}
 		return nil
 	})
-	if j.must(<-result); handled.Load() != n || calls.Load() > n/50 {
+	select {
+	case <-all:
+	case err := <-result:
+		t.Fatalf("the worker has ended after %d messages: %v", handled.Load(), err)
+	}
+	stop()
+	j.must(<-result)
+	if handled.Load() != n || calls.Load() > n/50 {
 		t.Errorf("%d messages with %d calls", handled.Load(), calls.Load())
 	}
 	j.await(client.QueueCounts{Accepted: n})
