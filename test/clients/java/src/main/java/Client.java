@@ -44,7 +44,7 @@ public class Client {
             try {
                 facts.putAll(play(step));
             } catch (Exception e) {
-                facts.put("error", e.toString());
+                facts.put("error", e.getCause() == null ? e.toString() : e + ": " + e.getCause());
             }
             report(facts);
         }
