@@ -41,7 +41,7 @@ func (im Importer) append(op Batch, served bool) {
 	first := st.next
 	for b := range batch.All(op.Body) {
 		r, _ := peekRecord(b)
-		seg, pos := st.extend(&r, b)
+		seg, pos := st.place(&r, b)
 		st.tail.push(tailRun{
 			op: op.Op, sum: op.Sum, opSize: len(op.Body), body: b, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos, direct: direct,
 			removed: r.count - b.Messages(), evictFirst: !served || r.base > first,

@@ -122,7 +122,7 @@ func (in *Incoming) walker() walker {
 func (in *Incoming) take(w *walker) error {
 	_, head, err := w.record()
 	if err == nil {
-		in.seg.append(head.length, head.base, head.count, head.time, in.cfg.IndexInterval)
+		in.seg.append(&head, in.cfg.IndexInterval)
 	}
 	return err
 }

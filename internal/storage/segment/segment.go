@@ -111,17 +111,17 @@ func (s *segment) next() uint64 {
 	return s.last + 1
 }
 
-// append adds a record of size bytes and returns its position in the .log file. The record gets an
+// append adds a record and returns its position in the .log file. The record gets an
 // index entry if the last one is interval bytes or more before it.
-func (s *segment) append(size, base uint64, count uint32, time uint64, interval uint32) (pos uint64) {
+func (s *segment) append(r *recordHead, interval uint32) (pos uint64) {
 	pos = s.size
 	if s.entries() == 0 || pos-s.indexed >= uint64(interval) {
-		s.memIndex = append(s.memIndex, indexEntry{offset: base, time: time, pos: pos})
+		s.memIndex = append(s.memIndex, indexEntry{offset: r.base, time: r.time, pos: pos})
 		s.indexed = pos
 	}
-	s.size += size
-	s.last = base + uint64(count) - 1
-	s.time = time
+	s.size += r.length
+	s.last = r.end() - 1
+	s.time = r.time
 	return pos
 }
 
@@ -129,7 +129,7 @@ func (s *segment) append(size, base uint64, count uint32, time uint64, interval 
 func (s *segment) appendBatch(r *recordHead, b batch.Batch, interval uint32) (pos uint64) {
 	s.removed += uint64(r.count - b.Messages())
 	s.shrinkage += compression.Shrinkage(b)
-	return s.append(r.length, r.base, r.count, r.time, interval)
+	return s.append(r, interval)
 }
 
 // forgetSynced drops from memory the index entries that a sync has made durable.

@@ -103,7 +103,7 @@ type Batch struct {
 // or SyncJob writes it. The batch that reaches Config.SegmentSize seals its segment.
 func (st *Store) Append(b Batch) {
 	r, _ := peekRecord(b.Body)
-	seg, pos := st.extend(&r, b.Body)
+	seg, pos := st.place(&r, b.Body)
 	if b.Follows && pos > 0 {
 		st.tail.extend(&r)
 	} else {
@@ -112,8 +112,8 @@ func (st *Store) Append(b Batch) {
 	st.Evict(st.cfg.TailBytes)
 }
 
-// extend adds a batch to the active segment, or to a new one, and returns its place.
-func (st *Store) extend(r *recordHead, b batch.Batch) (seg *segment, pos uint64) {
+// place adds a batch to the active segment, or to a new one, and returns where it is.
+func (st *Store) place(r *recordHead, b batch.Batch) (seg *segment, pos uint64) {
 	seg = st.active(r.base)
 	st.exclude(seg)
 	pos = seg.appendBatch(r, b, st.cfg.IndexInterval)
