@@ -43,7 +43,8 @@ func (w *world) drainQueues() {
 			return s.Queue.Start != queues.Start{} && w.model.group(vsr.GroupID(s.Partition.Group)).queues.find(s.Queue.ID) == nil
 		})
 	}
-	if d.await("Q6", "without workers", queue.Leased, queue.Retrying); corrupt {
+	d.await("Q6", "without workers", convergeTimeout, queue.Leased, queue.Retrying)
+	if corrupt {
 		return
 	}
 	d.liftControls()
@@ -78,7 +79,7 @@ func (d *queueDrain) finishAll() {
 	if d.w.plan.work.queues.bytes > 0 { // Dead letters may stop the queue.
 		d.hire(1, d.sources, (*workerConn).discardAll)
 	}
-	d.await("Q8", "with workers", unfinishedStates...)
+	d.await("Q8", "with workers", convergeTimeout+d.unfinished()*timeForMessage, unfinishedStates...)
 	d.dismiss()
 }
 
@@ -92,12 +93,8 @@ func sourcesIn(view *metadata.View) (sources []dispatch.Source) {
 }
 
 // await waits until all queues have started, and have no message in some states. Unscanned messages count as backlog.
-func (d *queueDrain) await(rule, when string, states ...queue.State) {
+func (d *queueDrain) await(rule, when string, limit int64, states ...queue.State) {
 	d.w.logf("the queues go on %s", when)
-	limit := int64(convergeTimeout)
-	if states[0] == queue.Backlog {
-		limit += d.unfinished() * timeForMessage
-	}
 	if !d.w.runUntil(limit, func() bool { return d.waitsFor(states) == "" }) {
 		d.fail(rule, "after %d s %s: %s%s", limit/second, when, d.waitsFor(states), d.failedExports())
 	}
@@ -116,7 +113,7 @@ func (d *queueDrain) unfinished() (messages int64) {
 		}
 		messages += int64(g.next - min(g.next, q.next()))
 		for _, m := range q.all() {
-			if slices.Contains(unfinishedStates, m.state) {
+			if slices.Contains(unfinishedStates, m.state) && m.time != distantTime {
 				messages++
 			}
 		}
@@ -227,7 +224,7 @@ func (d *queueDrain) checkIdle() {
 		d.fail("Q9", "no waiting worker gets the new message of group %d", g.id)
 	}
 	d.sources = d.sources[:1]
-	d.await("Q8", "with a crowd", queue.Backlog, queue.Ready, queue.Leased, queue.Retrying)
+	d.await("Q8", "with a crowd", convergeTimeout, queue.Backlog, queue.Ready, queue.Leased, queue.Retrying)
 	d.dismiss()
 	allow(len(w.nodes)+1, "for one message and its acceptance")
 	w.cover.QueueIdleChecks++
