@@ -67,8 +67,9 @@ func dial(options ...kgo.Opt) *kgo.Client {
 		roots.AppendCertsFromPEM(must(os.ReadFile(os.Getenv("CLIENT_CA"))))
 		options = append(options, kgo.DialTLSConfig(&tls.Config{RootCAs: roots}))
 	}
-	return must(kgo.NewClient(append(options, kgo.SeedBrokers(strings.Split(os.Args[1], ",")...),
-		kgo.SASL(plain.Auth{User: "iggy", Pass: "iggy"}.AsMechanism()), kgo.ProducerBatchMaxBytes(8192), kgo.ProducerBatchCompression(kgo.NoCompression()))...))
+	common := []kgo.Opt{kgo.SeedBrokers(strings.Split(os.Args[1], ",")...),
+		kgo.SASL(plain.Auth{User: "iggy", Pass: "iggy"}.AsMechanism()), kgo.ProducerBatchMaxBytes(512)}
+	return must(kgo.NewClient(append(common, options...)...))
 }
 
 func admin() *kadm.Client { return kadm.NewClient(dial()) }
@@ -102,7 +103,8 @@ var from = strings.Repeat("go", 100)
 
 func sendAndRead() (partitions [3][]int, headers int) {
 	topic := made("sent.sent", 3)
-	c := dial(kgo.ConsumeTopics(topic))
+	// Nodes compress only batches that are large and plain.
+	c := dial(kgo.ConsumeTopics(topic), kgo.ProducerBatchMaxBytes(8192), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	for batch := range 100 {
 		sendHundred(c, kgo.Record{Topic: topic, Key: fmt.Append(nil, "key-", batch%6)}, batch*100)
 	}

@@ -8,6 +8,7 @@ import sys
 LIBRARY, ADDRESSES, TRANSPORT, STEP = sys.argv[1:]
 PROTOCOL = "SASL_SSL" if TRANSPORT == "sasl-tls" else "SASL_PLAINTEXT"
 HEADERS = [("from", b"python" * 33)]
+BATCH_SIZE = 8192 if STEP == "send" else 512  # Nodes compress only large batches.
 
 
 class Confluent:
@@ -30,7 +31,7 @@ class Confluent:
 
     def send(self, topic, numbers, **where):
         if self.producer is None:
-            self.producer = self.k.Producer(self.settings | {"enable.idempotence": True, "batch.size": 8192})
+            self.producer = self.k.Producer(self.settings | {"enable.idempotence": True, "batch.size": BATCH_SIZE})
         errors = []
         for n in numbers:
             self.producer.produce(topic, str(n), headers=HEADERS, on_delivery=lambda error, _: errors.append(error), **where)
@@ -75,7 +76,7 @@ class KafkaPython:
 
     def send(self, topic, numbers, **where):
         if self.producer is None:
-            self.producer = self.k.KafkaProducer(enable_idempotence=True, batch_size=8192, **self.settings)
+            self.producer = self.k.KafkaProducer(enable_idempotence=True, batch_size=BATCH_SIZE, **self.settings)
         for sent in [self.producer.send(topic, b"%d" % n, headers=HEADERS, **where) for n in numbers]:
             sent.get()
 

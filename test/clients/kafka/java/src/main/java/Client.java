@@ -20,7 +20,7 @@ public class Client {
         "bootstrap.servers", args[0], "security.protocol", args[1].equals("sasl-tls") ? "SASL_SSL" : "SASL_PLAINTEXT",
         "ssl.truststore.type", "PEM", "ssl.truststore.location", System.getenv("CLIENT_CA"), "sasl.mechanism", "PLAIN",
         "sasl.jaas.config", "org.apache.kafka.common.security.plain.PlainLoginModule required username=iggy password=iggy;"));
-    settings.putAll(Map.of("enable.idempotence", true, "batch.size", 8192, "auto.offset.reset", "earliest",
+    settings.putAll(Map.of("enable.idempotence", true, "batch.size", 512, "auto.offset.reset", "earliest",
         "enable.auto.commit", false, "session.timeout.ms", 6000, "heartbeat.interval.ms", 500));
     var facts = new HashMap<String, Object>(Map.of("step", args[2]));
     try {
@@ -94,6 +94,7 @@ public class Client {
 
   static Map<String, Object> sendAndRead() throws Exception {
     var topic = made("sent.sent", 3);
+    settings.put("batch.size", 8192); // Nodes compress only large batches.
     for (int batch = 0; batch < 100; batch++) {
       sendHundred(topic, null, "key-" + batch % 6, batch * 100);
     }
