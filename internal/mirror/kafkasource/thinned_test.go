@@ -66,7 +66,7 @@ func (s *pinnedSource) await(what string, done func() bool) {
 // send adds a message with a key of its own, which the queue receives and acknowledges. Eight fill a segment.
 func (s *pinnedSource) send(action client.AckAction) {
 	s.t.Helper()
-	ctx, value := s.t.Context(), make([]byte, 128<<10)
+	ctx, value := s.t.Context(), testenv.Noise(128<<10)
 	s.check(s.producer.ProduceSync(ctx, &kgo.Record{Topic: "orders", Key: fmt.Append(nil, s.sent), Value: value}).First())
 	got, err := s.queue.Receive(ctx, client.ReceiveOptions{Wait: 30 * time.Second})
 	if s.check(got, err); len(got) != 1 {
