@@ -12,6 +12,7 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/protocol/kafka/kafkatest"
 	"galgo/internal/storage/layout"
+	"galgo/internal/testutil/testenv"
 )
 
 func TestSearchByTimeScansNothingAgainAfterARestart(t *testing.T) {
@@ -30,7 +31,7 @@ func TestSearchByTimeScansNothingAgainAfterARestart(t *testing.T) {
 			if fill {
 				var all []*kgo.Record
 				for i := range int64(records) {
-					all = append(all, &kgo.Record{Topic: "t", Value: make([]byte, 500<<10), Timestamp: time.UnixMilli(first + i)})
+					all = append(all, &kgo.Record{Topic: "t", Value: testenv.Noise(500 << 10), Timestamp: time.UnixMilli(first + i)})
 				}
 				if err := withTopic(n, 1).Kafka(kgo.ProducerBatchCompression(kgo.NoCompression())).ProduceSync(t.Context(), all...).FirstErr(); err != nil {
 					t.Fatal(err)
