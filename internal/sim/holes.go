@@ -232,7 +232,7 @@ type cut struct {
 func (k *checks) holesFilled(n *node) {
 	n.cuts = slices.DeleteFunc(n.cuts, func(c cut) bool {
 		durable := k.durable[n.id][c.group]
-		return vsr.TermOf(durable.Epoch, durable.LogView) >= c.term || !k.w.model.exists(c.group) || !n.hasReplica(c.group)
+		return vsr.TermOf(durable.Epoch, durable.LogView) >= c.term || n.isRidOf(c.group)
 	})
 	if !n.holed || len(n.cuts) > 0 || n.missing() != "" || slices.ContainsFunc(k.w.statuses(n), func(s replica.Status) bool { return s.Holes > 0 }) {
 		return
@@ -242,11 +242,16 @@ func (k *checks) holesFilled(n *node) {
 	k.w.logf("n%d has repaired its logs", n.id)
 }
 
+// isRidOf reports whether a group has been deleted, or has left the node.
+func (n *node) isRidOf(group vsr.GroupID) bool {
+	return group != vsr.MetadataGroup && (!n.w.model.exists(group) || !n.hasReplica(group))
+}
+
 // holeHasACause checks that recovery finds corrupt ops only if the node's disk was corrupted since
 // its last complete repair. A failed sync also explains them, since it may leave a repaired body
 // only in the page cache. A replica that the node has yet to delete is never repaired.
 func (k *checks) holeHasACause(n *node, s replica.Status) {
-	if s.Holes > 0 && s.Group != vsr.MetadataGroup && (!k.w.model.exists(s.Group) || !n.hasReplica(s.Group)) {
+	if s.Holes > 0 && n.isRidOf(s.Group) {
 		return
 	}
 	if p := &k.w.plan; s.Holes > 0 && !n.holed && !n.corrupt && !p.faults[faultSync] && !p.faults[faultDecay] {
