@@ -20,7 +20,11 @@ func trustCommand() *command {
 have diverged and no majority agrees. First start the nodes that are down, and restart the others one
 at a time: a start rebuilds the state from disk. GROUP is the number in the log; 0 is the metadata.
 Run this on one node only, as the server's user, and start that node. It serves the group again, and
-diverged replicas replace their state with this node's. A majority still overrules it.`,
+diverged replicas replace their state with this node's. A majority still overrules it.
+
+A node that is still joining has no vote. If it is alone in its dispute, and the restarts do not help,
+trust one replica that its log calls an unconfirmed copy. The joining node then loses its own state,
+even if that was the right one.`,
 		example: "  galgo trust /var/lib/galgo 0",
 		run: func(_ context.Context, e *env, args []string) error {
 			group, err := strconv.ParseUint(args[1], 10, 64)

@@ -102,7 +102,8 @@ func ReadVerdict(d disk.Disk, group vsr.GroupID) (Verdict, error) {
 }
 
 // Trust records in the data directory of a stopped node that its state of a group is the correct
-// one.
+// one. That state may also be a sound but unconfirmed copy. Only such a vote can end the dispute of a node
+// on a new disk, because the vote of its former disk never comes.
 func Trust(d disk.Disk, group vsr.GroupID) error {
 	files, s, err := findVerdict(d, group)
 	switch {
@@ -110,7 +111,7 @@ func Trust(d disk.Disk, group vsr.GroupID) error {
 		return err
 	case s&(Corrupt|Diverged) != 0:
 		return errors.New("this node has found its own state corrupt; trust another node")
-	case s.Sound() && s&Trusted == 0:
+	case s == 0:
 		return ErrNotDisputed
 	}
 	return files.write(group, Trusted)

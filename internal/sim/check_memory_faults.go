@@ -154,7 +154,7 @@ func (s *memoryFaults) operate() {
 func (s *memoryFaults) toTrust(g *corruptGroup) (best *node) {
 	members, votes, furthest := s.w.membersOf(g.id), 0, vsr.Op(0)
 	all := len(members)
-	var learner *node                                                                       // Trust ends only its own dispute, so members come first.
+	var learner, copied *node
 	members = slices.DeleteFunc(members, func(n *node) bool { return n.admission.pending }) // That needs the metadata.
 	for _, n := range members {
 		if n.engine == nil || !s.w.faultsEnded {
@@ -177,6 +177,8 @@ func (s *memoryFaults) toTrust(g *corruptGroup) (best *node) {
 			continue
 		case right && is.Verdict&replica.Unconfirmed == 0:
 			votes++
+		case !right && is.Verdict == replica.Unconfirmed:
+			copied = n
 		}
 		if !is.Verdict.Sound() && (best == nil || right) {
 			best = n
@@ -185,10 +187,20 @@ func (s *memoryFaults) toTrust(g *corruptGroup) (best *node) {
 	if votes > all/2 {
 		return nil
 	}
-	if best == nil {
-		return learner
+	switch {
+	case best != nil:
+		return best
+	case learner != nil && copied != nil && learner.corruptionMark(g.id) == 0 && s.differsAlone(learner, copied, g):
+		return copied // A learner's vote does not count, even if it is right.
 	}
-	return best
+	return learner // Trust ends only its own dispute, so members come first.
+}
+
+// differsAlone reports whether all nodes of a group but the learner have the mark of one member.
+func (s *memoryFaults) differsAlone(learner, member *node, g *corruptGroup) bool {
+	return !slices.ContainsFunc(s.w.membersOf(g.id), func(n *node) bool {
+		return n != learner && !n.admission.pending && n.corruptionMark(g.id) != member.corruptionMark(g.id)
+	})
 }
 
 func (s *memoryFaults) trust(n *node, g *corruptGroup) {
@@ -199,9 +211,10 @@ func (s *memoryFaults) trust(n *node, g *corruptGroup) {
 		n.start()
 		return
 	}
-	g.lost = g.lost || n.corruptionMark(g.id) != 0
+	wrong := n.corruptionMark(g.id) != 0
 	n.crash(endKill)
 	err := replica.Trust(n.disk, g.id) // This fails if the verdict is not on disk yet. operate then retries.
+	g.lost = g.lost || wrong && err == nil
 	s.w.logf("the operator trusts %v in group %d: %v", n, g.id, err)
 	n.start()
 }
