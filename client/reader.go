@@ -49,7 +49,8 @@ type Reader struct {
 	maintaining bool
 
 	decoder record.Decoder
-	decoded galgo.Record // points into the current fetch
+	message galgo.Message // points into the current fetch
+	decoded galgo.Record  // points into the current fetch
 	slabs   recordSlabs
 	record  *galgo.Record // the one returned last
 	// unhandled is the partition of record, until that is handled. again says that Next must return it once more.
@@ -134,6 +135,10 @@ func (r *Reader) Next(ctx context.Context) (*galgo.Record, error) {
 		}
 	}
 }
+
+// Message returns the last record as it is stored, for an exact copy with [Client.CopyMessages]. Its bytes are valid until
+// the reader is asked for the next record.
+func (r *Reader) Message() galgo.Message { return r.message }
 
 // markHandled makes the last record part of the next commit, unless the program has refused it.
 func (r *Reader) markHandled() {

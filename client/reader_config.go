@@ -34,6 +34,8 @@ type ReaderConfig struct {
 	// ReuseRecords saves a copy of each record. A record and its bytes are then valid only until the reader is asked for
 	// the next one; [galgo.Record.Clone] keeps one.
 	ReuseRecords bool
+	// VerifyChecksums makes the reader fail at messages that have changed on their way; see [Batch.Verify].
+	VerifyChecksums bool
 
 	// ManualCommit leaves all commits of records to [Reader.Commit]. Otherwise a member commits the handled records at
 	// intervals, before it gives up a partition, and in [Reader.Close].

@@ -183,6 +183,12 @@ func (f *fetch) decode(a response) error {
 		if err := x.messages.fill(prefix, batches[:s.Bytes], nil); err != nil {
 			return f.topic.failure(undecodable("", wire.CommandFetch, err))
 		}
+		if f.topic.cfg.VerifyChecksums {
+			err := x.messages.Verify()
+			if err != nil {
+				return f.topic.failure(err)
+			}
+		}
 		if x.code, batches = s.Status, batches[s.Bytes:]; s.Count > 0 {
 			x.bookmark = bookmark.At(x.messages.last)
 		}

@@ -30,7 +30,7 @@ func (r *Reader) decodeNext() bool {
 			if r.record = &r.decoded; !r.cfg.ReuseRecords {
 				r.record = r.slabs.keep(r.record)
 			}
-			r.unhandled, r.offset = p, m.Offset
+			r.unhandled, r.offset, r.message = p, m.Offset, m
 			return true
 		}
 	}
