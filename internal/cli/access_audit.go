@@ -35,7 +35,7 @@ Needs manage_servers.`,
 			fs.StringVar(&f.filter.Group, "group", "", "only about this consumer group")
 			fs.StringVar(&f.filter.TargetUser, "target-user", "", "only about this user, its permissions and tokens")
 			fs.StringVar(&f.filter.Contains, "contains", "", "only records with this text in a field")
-			fs.StringVar(&f.since, "since", "", "only from this time on; times as for message poll")
+			fs.StringVar(&f.since, "since", "", "only from this time on; times as for consume")
 			fs.StringVar(&f.until, "until", "", "only before this time")
 		},
 		run: func(ctx context.Context, e *env, _ []string) error {

@@ -113,6 +113,7 @@ func furnish(s *clienttest.Server) {
 	script(wire.CommandGetConsumerGroups, schema.AppendGroups(nil, []schema.GroupInfo{group.GroupInfo, {ID: 4, Name: "idle"}}))
 	script(wire.CommandSyncConsumerGroup, schema.GroupAssignment{Generation: 1, Partitions: []uint32{1}}.Append(nil))
 	script(wire.CommandPollMessages, polledMessages())
+	scriptFetches(s, polledMessages())
 	furnishReports(s)
 	base := uint64(0)
 	s.Handle(wire.CommandSendMessages, func(r *clienttest.Request) clienttest.Answer {
@@ -172,7 +173,7 @@ func TestCommands(t *testing.T) {
 		"topic update orders events events none 7 days -m 10GiB --set enforce_fsync=true", "topic delete orders events", "topic purge orders events",
 		"partition create orders events 2", "partition delete orders events 1", "partition list orders events", "partition list orders events -o json", "segment delete orders events 0 1",
 		"message send orders events hello world", "message send orders events -p 1 -H n:uint32:7 hello", "message send orders events --message-key k hello -o json",
-		"message poll orders events 1 --first -m 10", "message poll orders events 1 --offset 10 -m 10 -s", "message poll orders events 1 -n -a -c worker --output json",
+		"message poll orders events 1 --first -m 10", "message poll orders events 1 --offset 10 -m 10 -s", "message poll orders events 1 -n -a -m 2 -c worker --output json",
 		"message poll orders events --group workers -m 100 -a", "message poll orders events 0 -g 3 -o 4",
 		"group create orders events workers", "group list orders events", "group list orders events -o json", "group get orders events workers",
 		"group get orders events 3 -o json", "group delete orders events workers",

@@ -50,7 +50,7 @@ like a new group.`,
 			fs.BoolVar(&f.first, "first", false, "to the oldest retained message")
 			fs.BoolVar(&f.end, "end", false, "to the end, after the last message")
 			fs.StringVar(&f.offset, "offset", "", "to this offset, which is read next")
-			fs.StringVar(&f.timestamp, "timestamp", "", "to the first message of that time or later; times as for message poll")
+			fs.StringVar(&f.timestamp, "timestamp", "", "to the first message of that time or later; times as for consume")
 			registerClock(fs, &f.clock)
 			fs.StringVar(&f.by, "by", "", "by this many messages: -100 is back, 100 is forward")
 			fs.StringSliceVar(&f.partitions, "partition", nil, "only in this partition (repeat)")

@@ -263,6 +263,17 @@ func (e *env) inTopic(ctx context.Context, args []string, do func(ctx context.Co
 	})
 }
 
+// onTopic is inTopic for a command that works with the full name.
+func (e *env) onTopic(ctx context.Context, args []string, do func(context.Context, *client.Client, client.TopicRef) error) error {
+	return e.inTopic(ctx, args, func(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+		ref, err := c.FindTopicIn(ctx, stream, topic)
+		if err != nil {
+			return err
+		}
+		return do(ctx, c, ref)
+	})
+}
+
 // onGroup connects and calls do with the consumer group that the first three arguments name.
 func (e *env) onGroup(ctx context.Context, args []string, do func(ctx context.Context, c *client.Client, stream, topic, group galgo.Identifier) error) error {
 	if _, err := parseID("GROUP", args[2]); err != nil {

@@ -15,6 +15,11 @@ type partitionRef struct {
 	partition     uint32
 }
 
+// partitionOfTopic returns partition 0. It names the topic by its names, because another topic may get the same ids.
+func partitionOfTopic(c *client.Client, topic client.TopicRef) partitionRef {
+	return partitionRef{client: c, stream: galgo.NamedID(topic.Stream), topic: galgo.NamedID(topic.Topic)}
+}
+
 // withPartition returns another partition of the same topic.
 func (p partitionRef) withPartition(partition uint32) partitionRef {
 	p.partition = partition

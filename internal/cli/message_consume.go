@@ -3,22 +3,15 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
-	"galgo"
 	"galgo/client"
 	"galgo/internal/api/position"
-	"galgo/internal/cli/escape"
 	"galgo/internal/cli/human"
 )
-
-// consumeCommitInterval is how often a member of a group commits what it has printed.
-const consumeCommitInterval = time.Second
 
 type consumeFlags struct {
 	times []uint64 // of --from and --to by the producers' clocks, in µs
@@ -40,8 +33,8 @@ of --to or else until it is interrupted. Each partition is printed in order.
 --output json prints whole messages, which galgo topic import reads.
 
 A place is start, end, an offset such as 17, a number of messages before the end
-such as -10, or a time such as "1h ago" or "2026-01-31 12:00". It applies to
-each partition.
+such as -10, or a time. It applies to each partition. A time is "1h ago" or 1h,
+2026-01-31 or "2026-01-31 12:00" in the local zone, RFC 3339, today or yesterday.
 
 Alone, it needs only the permission to poll, and stores no offsets. With --group
 it shares the partitions with the other members, continues where the group has
@@ -72,14 +65,11 @@ stopped, and commits what it has printed or filtered out.
 
 func (f *consumeFlags) run(ctx context.Context, e *env, topics []string) error {
 	cfg, err := f.readerConfig(topics)
-	filter, badFilter := f.search.filter()
 	out, badFormat := newRecordPrinter(ctx, e, f.format)
-	values, badSchema := f.decode.decoder(e)
-	if err := cmp.Or(e.globals.refuseNumberAsPassword("--partition"), err, badFilter, badFormat, badSchema); err != nil {
+	newReading, badFlag := f.readingInto(e, out)
+	err = cmp.Or(e.globals.refuseNumberAsPassword("--partition"), err, badFormat, badFlag)
+	if err != nil {
 		return err
-	}
-	if f.clock == position.ProducerClock {
-		cfg.OnSampled = sync.OnceFunc(func() { noteSampled(e) })
 	}
 	return e.with(ctx, func(limited context.Context, c *client.Client) error {
 		for _, name := range topics {
@@ -87,11 +77,7 @@ func (f *consumeFlags) run(ctx context.Context, e *env, topics []string) error {
 			if err != nil {
 				return err
 			}
-			for _, µs := range f.times {
-				if noteClocks(limited, e, partitionRef{c, galgo.NumericID(topic.StreamID), galgo.NumericID(topic.TopicID), 0}, topic.Partitions, µs) {
-					break
-				}
-			}
+			f.noteTimes(limited, e, c, topic, &cfg)
 			for _, p := range cfg.Partitions {
 				if p >= topic.Partitions {
 					return errNoPartition(topic, p)
@@ -101,16 +87,50 @@ func (f *consumeFlags) run(ctx context.Context, e *env, topics []string) error {
 		if f.to == "" && f.count == 0 && isTerminal(e.program.Stderr) {
 			e.say("Reading until Ctrl-C; --to end stops at the last message.")
 		}
-		values.useCluster(c)
-		s := newSelector(e, filter)
-		s.hasExpressions = len(f.search.query.Expressions) > 0
-		namer := newSchemaNamer(e, partitionRef{client: c})
-		return (&consumer{e: e, out: out, values: values, namer: namer, selector: s, left: cmp.Or(f.count, 1<<64-1)}).run(ctx, c, cfg) // without a deadline
+		r := newReading(c, "consume")
+		if f.group == "" && cfg.Start != client.Beginning() {
+			r.begin = func(ctx context.Context, reader *client.Reader) error {
+				noteStartBeyondEnd(ctx, e, reader)
+				return nil
+			}
+		}
+		err := r.run(ctx, cfg) // without a deadline
+		if err == nil && cfg.End == client.End() {
+			noteHeldMessages(ctx, e, c, cfg.Topics)
+		}
+		return err
 	})
 }
 
+// readingInto checks the flags that select and decode, which needs no server. Its result makes the reading once there is a client.
+func (f *consumeFlags) readingInto(e *env, out *recordPrinter) (func(c *client.Client, command string) *reading, error) {
+	filter, badFilter := f.search.filter()
+	values, badSchema := f.decode.decoder(e)
+	return func(c *client.Client, command string) *reading {
+		values.useCluster(c)
+		r := newReading(e, c, command, out)
+		r.values, r.selector, r.left, r.isEndless = values, newSelector(e, filter), cmp.Or(f.count, r.left), f.to == ""
+		if out.isJSON() {
+			r.namer = newSchemaNamer(e, c)
+		}
+		return r
+	}, cmp.Or(badFilter, badSchema)
+}
+
+// noteTimes says what the times of the flags may miss in a topic.
+func (f *consumeFlags) noteTimes(ctx context.Context, e *env, c *client.Client, topic client.TopicRef, cfg *client.ReaderConfig) {
+	if f.clock == position.ProducerClock {
+		cfg.OnSampled = sync.OnceFunc(func() { noteSampled(e) })
+	}
+	for _, µs := range f.times {
+		if noteClocks(ctx, e, partitionOfTopic(c, topic), topic.Partitions, µs) {
+			break
+		}
+	}
+}
+
 func (f *consumeFlags) readerConfig(topics []string) (cfg client.ReaderConfig, err error) {
-	cfg = client.ReaderConfig{Topics: topics, Group: f.group, ManualCommit: f.group != "", ReuseRecords: true}
+	cfg = client.ReaderConfig{Topics: topics, Group: f.group}
 	if f.group != "" && len(f.partitions) > 0 {
 		return cfg, usagef("a group assigns the partitions of its members: give either --group or --partition")
 	}
@@ -157,175 +177,29 @@ func (f *consumeFlags) place(flag, text string) (client.Position, error) {
 	if err != nil {
 		return client.Position{}, withHint(err, "A place is also start, end, an offset such as 17, or a number of messages before the end such as -10.")
 	}
+	return f.atTime(µs), nil
+}
+
+// atTime returns the place of a time by the clock of --clock.
+func (f *consumeFlags) atTime(µs uint64) client.Position {
 	if f.clock == position.ServerClock {
-		return client.AtTime(timeOfMicros(µs)), nil
+		return client.AtTime(timeOfMicros(µs))
 	}
 	f.times = append(f.times, µs)
-	return client.AtRecordTime(timeOfMicros(µs)), nil
-}
-
-// consumer prints what a reader returns. It commits a record only after the output has taken it.
-type consumer struct {
-	e        *env
-	out      *recordPrinter
-	values   *valueDecoder
-	namer    *schemaNamer
-	selector selector
-	left     uint64 // messages to print
-
-	reader      *client.Reader
-	inGroup     bool
-	stalled     bool
-	committedAt time.Time
-}
-
-func (c *consumer) run(ctx context.Context, conn *client.Client, cfg client.ReaderConfig) (err error) {
-	reading, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	stopOn := func(err error) {
-		if err != nil {
-			stop(err)
-		}
-	}
-	cfg.OnIdle = func() {
-		stopOn(cmp.Or(c.out.flush(), c.commitIfDue(reading)))
-		if cfg.End == (client.Position{}) {
-			c.selector.idle()
-		}
-	}
-	cfg.OnRevoked = func([]client.TopicPartition) { stopOn(c.commit(reading)) }
-	cfg.OnLost = func(lost *client.LostError) { c.e.reportError(lost) }
-	cfg.OnStalled = c.noteStall
-	cfg.OnOutage = func(err error) {
-		if cfg.End != (client.Position{}) && !errors.Is(err, client.ErrThrottled) { // A script that reads to an end must not hang.
-			stop(err)
-			return
-		}
-		if cause := restoreBehind(reading, c.e, conn, err); cause != nil {
-			c.e.say("Waiting, because %v.", cause)
-			return
-		}
-		sayOutage(c.e, "consume", err)
-	}
-	if c.reader, err = client.NewReader(conn, cfg); err != nil {
-		return usagef("%v", err)
-	}
-	c.inGroup, c.committedAt = cfg.Group != "", time.Now()
-
-	if !c.inGroup && cfg.Start != client.Beginning() {
-		c.noteStartBeyondEnd(reading)
-	}
-	if err = c.print(reading); reading.Err() != nil {
-		err = context.Cause(reading)
-	}
-	if ctx.Err() != nil && cfg.End == (client.Position{}) {
-		err = nil // An interrupt is the normal way to stop.
-	}
-	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.e.globals.timeout)
-	defer cancel()
-	if err = cmp.Or(err, c.out.flush()); err == nil && cfg.End == client.End() {
-		noteHeldMessages(closing, c.e, conn, cfg.Topics)
-	}
-	if !errors.Is(err, client.ErrRetryBudget) {
-		err = cmp.Or(err, c.commit(closing))
-	} else {
-		cancel()
-	}
-	err = cmp.Or(err, c.selector.finish())
-	if c.inGroup && c.selector.mayBeMistyped() {
-		c.e.say("The filter may be mistyped, so the group has not committed these messages.")
-	}
-	c.inGroup = false // Close calls OnRevoked.
-	return cmp.Or(err, c.reader.Close(closing), c.values.result())
-}
-
-// noteStall speaks only once, since one cause stalls many partitions.
-func (c *consumer) noteStall(p client.TopicPartition, offset uint64) {
-	if !c.stalled {
-		c.e.say("Waiting for offset %d of partition %d of %s: the store of its cold messages is away or slow, or the partition is unavailable. "+
-			"Nothing is skipped; galgo cluster status shows the cause.", offset, p.Partition, escape.Text(p.Topic))
-	}
-	c.stalled = true
+	return client.AtRecordTime(timeOfMicros(µs))
 }
 
 // noteStartBeyondEnd explains why nothing is printed. It leaves errors to the first read.
-func (c *consumer) noteStartBeyondEnd(ctx context.Context) {
-	lags, _ := c.reader.Lag(ctx)
+func noteStartBeyondEnd(ctx context.Context, e *env, reader *client.Reader) {
+	lags, _ := reader.Lag(ctx)
 	var longest uint64
 	for _, p := range lags {
-		if longest = max(longest, p.End); p.Next <= p.End {
+		if p.Next <= p.End {
 			return
 		}
+		longest = max(longest, p.End)
 	}
 	if len(lags) > 0 {
-		c.e.say("No partition has reached the offset of --from: the longest ends at %d.", longest)
+		e.say("No partition has reached the offset of --from: the longest ends at %d.", longest)
 	}
-}
-
-func (c *consumer) print(ctx context.Context) error {
-	const recordsPerClockRead = 256
-	for read := 1; c.left > 0; read++ {
-		r, err := c.reader.Next(ctx)
-		if err == io.EOF {
-			return nil
-		}
-		if err == nil {
-			err = c.printIfSelected(ctx, r)
-		}
-		if err == nil && read%recordsPerClockRead == 0 {
-			err = c.commitIfDue(ctx)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (c *consumer) printIfSelected(ctx context.Context, r *galgo.Record) error {
-	decoded, err := c.values.decode(ctx, r)
-	if err != nil {
-		c.inGroup = false // A commit would cover this record, which is not printed.
-		return err
-	}
-	if !c.selector.selects(r, decoded.Searched()) {
-		if c.inGroup && c.selector.hasFailed() {
-			return c.stopBefore(ctx, r)
-		}
-		return nil
-	}
-	c.left--
-	if c.out.parts == nil {
-		c.namer.addSums(ctx, r, &decoded)
-	}
-	return c.out.print(r, &decoded)
-}
-
-// stopBefore leaves a record to the next member of the group, whose filter may be able to decide it.
-func (c *consumer) stopBefore(ctx context.Context, r *galgo.Record) error {
-	if err := c.reader.Seek(ctx, client.AtOffset(r.Offset), client.TopicPartition{Topic: r.Topic, Partition: r.Partition}); err != nil {
-		c.inGroup = false
-		return err
-	}
-	return withHint(errors.New("the group has stopped before the message on which the filter failed; galgo group seek can pass it"), undecidedHint)
-}
-
-// commitIfDue ignores an outage, which the reader reports and outlasts. A later commit covers the same records.
-func (c *consumer) commitIfDue(ctx context.Context) error {
-	if time.Since(c.committedAt) < consumeCommitInterval {
-		return nil
-	}
-	if err := c.commit(ctx); !errors.Is(err, client.ErrRetryBudget) {
-		return err
-	}
-	return nil
-}
-
-func (c *consumer) commit(ctx context.Context) error {
-	// After a failed write flush keeps failing, so nothing is committed that was not printed.
-	if err := c.out.flush(); err != nil || !c.inGroup || c.selector.mayBeMistyped() {
-		return err
-	}
-	defer func() { c.committedAt = time.Now() }()
-	return c.reader.Commit(ctx)
 }

@@ -32,8 +32,35 @@ func TestConsumeSaysWhatItsFilterCouldNotCheck(t *testing.T) {
 	wantKeys("--group none", "")
 
 	mustRun(t, environ, "", "produce", "s.a", "-K", "/", `e/{"a":NaN,"n":1}`)
-	wantExit(t, environ, consume+"--field n=1", ExitOK, "offset 4 of partition 0, n=1 reads JSON that is malformed", "failed on them: 1")
-	wantExit(t, environ, consume+"--field n!=1 --group none", ExitError, "galgo group seek")
-	wantExit(t, environ, consume+"--field n=1 --group none", ExitOK, "failed on them: 1")
-	wantKeys("--group none", "")
+	wantExit(t, environ, consume+"--field n=1", ExitError, "offset 4 of partition 0, n=1 reads JSON that is malformed", "failed on them: 1")
+	for _, filter := range []string{"--field n=1", "--field n!=1", "--field n>0", "--filter value.n==1"} {
+		wantExit(t, environ, consume+"--group none "+filter, ExitError, "stopped before offset 4 of partition 0 of s.a", "galgo group seek")
+	}
+	wantKeys("--group none", "e")
+}
+
+func TestAFilterDoesNotCommitPastAValueThatCannotBeDecoded(t *testing.T) {
+	t.Parallel()
+	environ := startNode(t)
+	schema := " --schema-file " + fileWithText(t, "n.avsc", `{"type":"record","name":"r","fields":[{"name":"n","type":"string"}]}`)
+	must(t, environ, "topic create s.a")
+	must(t, environ, `produce s.a {"n":"one"} --key a`+schema)
+	must(t, environ, "produce s.a \x7f --key b")
+	must(t, environ, `produce s.a {"n":"one"} --key c`+schema)
+	const consume = "consume s.a --to end --format %k --group "
+	for group, filter := range map[string]string{"field": "--field n=one", "grep": "--grep one", "filter": `--filter value.n=="one"`} {
+		wantExit(t, environ, consume+group+" "+filter+schema, ExitError, "stopped before offset 1")
+		rest := must(t, environ, consume+group).stdout
+		if rest != "bc" {
+			t.Errorf("after %s the group gets %q, want bc", filter, rest)
+		}
+	}
+	// These flags need no value, so they can judge the message.
+	for group, filter := range map[string]string{"key": "--key a", "header": "--header h=1"} {
+		wantExit(t, environ, consume+group+" "+filter+schema, ExitError, "could not be decoded: 1")
+		rest := must(t, environ, consume+group).stdout
+		if rest != "" {
+			t.Errorf("after %s the group gets %q, want nothing", filter, rest)
+		}
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"time"
@@ -12,7 +13,6 @@ import (
 	"galgo"
 	"galgo/internal/cli/escape"
 	"galgo/internal/message/messageline"
-	"galgo/internal/message/payload"
 )
 
 const formatHelp = `--format takes text with \n, \t, \xNN and these fields:
@@ -31,32 +31,48 @@ type formatPart struct {
 // oneHeader is the field of %h{NAME}.
 const oneHeader = '{'
 
-// recordPrinter prints records for consume.
+// recordPrinter prints records as JSON lines, or by a format.
 type recordPrinter struct {
-	out      *bufio.Writer
-	parts    []formatPart // nil for JSON
-	terminal bool
-	line     messageline.Writer
-	scratch  []byte
+	out     *bufio.Writer
+	form    jsonForm
+	line    messageline.Writer
+	parts   []formatPart // nil for JSON
+	scratch []byte
+
+	escapes, namesTombstones bool
 }
 
+const printerBufferBytes = 64 << 10
+
+func newJSONPrinter(to io.Writer, form jsonForm) *recordPrinter {
+	return &recordPrinter{out: bufio.NewWriterSize(to, printerBufferBytes), form: form}
+}
+
+func newTextPrinter(to io.Writer, format string) (*recordPrinter, error) {
+	parts, err := parseFormat(format)
+	return &recordPrinter{out: bufio.NewWriterSize(to, printerBufferBytes), parts: parts}, err
+}
+
+// newRecordPrinter returns the printer of consume.
 func newRecordPrinter(ctx context.Context, e *env, format string) (*recordPrinter, error) {
 	to, isJSON := interruptibleOutput(ctx, e.program.Stdout), e.globals.output == outputJSON || strings.EqualFold(format, formatJSON)
-	p := &recordPrinter{terminal: e.humanized()}
 	switch {
 	case isJSON && format != "" && !strings.EqualFold(format, formatJSON):
 		return nil, usagef("--format and --output json exclude each other")
-	case isJSON && p.terminal:
-		to = escape.JSON(to)
-	case !isJSON:
-		var err error
-		if p.parts, err = parseFormat(orElse(format, `%v\n`)); err != nil {
-			return nil, usagef("--format %s: %v", format, err)
-		}
+	case isJSON && e.humanized():
+		return newJSONPrinter(escape.JSON(to), formConsume), nil
+	case isJSON:
+		return newJSONPrinter(to, formConsume), nil
 	}
-	p.out = bufio.NewWriterSize(to, 64<<10)
+	p, err := newTextPrinter(to, orElse(format, `%v\n`))
+	if err != nil {
+		return nil, usagef("--format %s: %v", format, err)
+	}
+	p.escapes, p.namesTombstones = e.humanized(), e.humanized()
 	return p, nil
 }
+
+func (p *recordPrinter) isJSON() bool { return p.parts == nil }
 
 func parseFormat(format string) (parts []formatPart, err error) {
 	hasField := false
@@ -112,21 +128,19 @@ func unescape(text string) (plain []byte, err error) {
 
 func (p *recordPrinter) flush() error { return p.out.Flush() }
 
-func (p *recordPrinter) print(r *galgo.Record, decoded *payload.Record) error {
-	if p.parts == nil {
-		p.line.Reset()
-		p.line.Record(r, messageline.Style{})
-		p.line.AddDecoded(decoded, messageline.Style{})
-		p.line.RawStr("\n")
-		return p.write(p.line.Buf)
+func (p *recordPrinter) print(_ context.Context, m *readMessage) error {
+	if p.isJSON() {
+		return p.write(p.form.line(&p.line, m))
 	}
-	b := p.scratch[:0]
+	b, r, decoded := p.scratch[:0], m.Record, &m.decoded
 	for _, part := range p.parts {
 		switch {
+		case r.Tombstone && p.namesTombstones && (part.field == 'v' || part.field == 's'):
+			b = append(p.appendKey(append(b, "(tombstone of "...), m), ')')
 		case decoded.Value.JSON != nil && (part.field == 'v' || part.field == 's'):
 			b = p.appendData(b, decoded.Value.JSON)
-		case decoded.Key.JSON != nil && part.field == 'k':
-			b = p.appendData(b, decoded.Key.JSON)
+		case part.field == 'k':
+			b = p.appendKey(b, m)
 		default:
 			b = p.appendPart(b, part, r)
 		}
@@ -149,12 +163,7 @@ func (p *recordPrinter) write(b []byte) error {
 func (p *recordPrinter) appendPart(b []byte, part formatPart, r *galgo.Record) []byte {
 	switch part.field {
 	case 'v', 's':
-		if r.Tombstone && p.terminal {
-			return append(p.appendData(append(b, "(tombstone of "...), r.Key), ')')
-		}
 		return p.appendData(b, r.Value)
-	case 'k':
-		return p.appendData(b, r.Key)
 	case oneHeader:
 		return p.appendData(b, r.Header(part.text))
 	case 'h':
@@ -184,8 +193,15 @@ func (p *recordPrinter) appendPart(b []byte, part formatPart, r *galgo.Record) [
 	return append(b, part.text...)
 }
 
+func (p *recordPrinter) appendKey(b []byte, m *readMessage) []byte {
+	if m.decoded.Key.JSON != nil {
+		return p.appendData(b, m.decoded.Key.JSON)
+	}
+	return p.appendData(b, m.Key)
+}
+
 func (p *recordPrinter) appendData(b, data []byte) []byte {
-	if p.terminal {
+	if p.escapes {
 		return append(b, escape.Text(string(data))...)
 	}
 	return append(b, data...)

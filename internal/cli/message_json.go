@@ -1,77 +1,49 @@
 package cli
 
 import (
-	"bytes"
-	"encoding/json"
-	"io"
-
-	"galgo"
 	"galgo/internal/message/messageline"
-	"galgo/internal/message/payload"
-	"galgo/internal/message/record"
 )
 
-// messageEncoder gives messages the JSON form in which poll, tail and export print them. The older form is their
-// default, because scripts read it.
-type messageEncoder struct {
-	v1      bool
-	decoder record.Decoder
-	record  galgo.Record
-	line    messageline.Writer
+// jsonForm is a form of the JSON lines of messages.
+type jsonForm uint8
+
+const (
+	formConsume  jsonForm = iota
+	formV1                // as /v1 has it, without the topic
+	formPrinted           // the default of message poll and tail
+	formExported          // the same, with every byte
+)
+
+// registerV1Form adds the flag of the commands whose default is the older form, because scripts read it.
+func registerV1Form(fs *flagSet, v1 *bool) {
+	fs.BoolVar(v1, "v1-form", false, "write JSON lines in the form that galgo consume and the HTTP API /v1 have")
 }
 
-func (e *messageEncoder) register(fs *flagSet) {
-	fs.BoolVar(&e.v1, "v1-form", false, "write JSON lines in the form that galgo consume and the HTTP API /v1 have")
-}
-
-// decode returns the record of a message, which is valid until the next call.
-func (e *messageEncoder) decode(partition uint32, m *galgo.Message) *galgo.Record {
-	e.record.Partition = partition
-	e.decoder.Decode(*m, &e.record)
-	return &e.record
-}
-
-// printed returns what encoding/json writes for the message that was just decoded.
-func (e *messageEncoder) printed(m *galgo.Message) any {
-	if !e.v1 {
-		return messageline.PrintedOf(&e.record, m)
+// orV1 returns the form that --v1-form chooses.
+func (f jsonForm) orV1(v1 bool) jsonForm {
+	if v1 {
+		return formV1
 	}
-	e.line.Reset()
-	// Indenting and the escapes for terminals would change the bytes of a value in the member json.
-	e.line.Complete(&e.record, m.ID, messageline.Style{Encoding: messageline.Text})
-	return json.RawMessage(e.line.Buf)
+	return f
 }
 
-// withDecoded returns the line of printed, with the members that messageline.Writer.AddDecoded adds.
-func (e *messageEncoder) withDecoded(m *galgo.Message, decoded *payload.Record) (json.RawMessage, error) {
-	var plain bytes.Buffer
-	if err := newLineEncoder(&plain).Encode(e.printed(m)); err != nil {
-		return nil, err
+// line returns a message with its line feed, in the buffer of w.
+func (f jsonForm) line(w *messageline.Writer, m *readMessage) []byte {
+	w.Reset()
+	switch f {
+	case formConsume:
+		w.Record(m.Record, messageline.Style{})
+	case formV1:
+		unnamed := *m.Record
+		unnamed.Topic = ""
+		// Indenting and the escapes for terminals would change the bytes of a value in the member json.
+		w.Complete(&unnamed, m.stored.ID, messageline.Style{Encoding: messageline.Text})
+	case formPrinted:
+		w.Printed(m.Record, &m.stored)
+	case formExported:
+		w.Exported(m.Record, &m.stored)
 	}
-	e.line.Reset()
-	e.line.Raw(bytes.TrimSpace(plain.Bytes()))
-	e.line.AddDecoded(decoded, messageline.Style{})
-	return e.line.Buf, nil
-}
-
-func (e *messageEncoder) writeDecoded(to io.Writer, m *galgo.Message, decoded *payload.Record) error {
-	line, err := e.withDecoded(m, decoded)
-	if err == nil {
-		_, err = to.Write(append(line, '\n'))
-	}
-	return err
-}
-
-// exported is printed for an export, which must keep every byte.
-func (e *messageEncoder) exported(m *galgo.Message) any {
-	if !e.v1 {
-		return messageline.ExportedOf(&e.record, m)
-	}
-	return e.printed(m)
-}
-
-func newLineEncoder(to io.Writer) *json.Encoder {
-	enc := json.NewEncoder(to)
-	enc.SetEscapeHTML(false)
-	return enc
+	w.AddDecoded(&m.decoded, messageline.Style{})
+	w.RawStr("\n")
+	return w.Buf
 }

@@ -1,12 +1,11 @@
 package cli
 
 import (
-	"bufio"
 	"errors"
 	"strings"
 	"testing"
 
-	"galgo/client"
+	"galgo"
 )
 
 func TestKeysAreKept(t *testing.T) {
@@ -60,11 +59,11 @@ func TestTombstoneNeedsAKeyAndHasNoPayload(t *testing.T) {
 }
 
 func TestTailNamesTheKeyOfATombstoneAtATerminal(t *testing.T) {
-	m, _ := client.Tombstone([]byte("zoe"))
-	for humanized, want := range map[bool]string{true: "0/0  (tombstone of zoe)\n", false: "0/0  \n"} {
+	for output, want := range map[string]string{outputWords: "0/0  (tombstone of zoe)\n", outputTable: "0/0  \n"} {
 		var b strings.Builder
-		p := tailPrinter{humanized: humanized, out: bufio.NewWriter(&b)}
-		if err := errors.Join(p.print(t.Context(), tailed{Message: m}), p.out.Flush()); err != nil || !strings.HasSuffix(b.String(), want) {
+		p := new(tailFlags).printer(t.Context(), &env{program: Program{Stdout: &b}, globals: globals{output: output}})
+		err := errors.Join(p.print(t.Context(), &readMessage{Record: new(galgo.NewTombstone([]byte("zoe")))}), p.flush())
+		if err != nil || !strings.HasSuffix(b.String(), want) {
 			t.Errorf("%q, want %q: %v", b.String(), want, err)
 		}
 	}

@@ -1,48 +1,41 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"iter"
 	"os"
-	"slices"
-	"strings"
 	"time"
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/escape"
 	"galgo/internal/cli/human"
-	"galgo/internal/message/messageline"
-	"galgo/internal/message/payload"
 )
 
+// pollFlags are a spelling of those of consume, with the offsets of Iggy's consumers.
 type pollFlags struct {
 	offset, timestamp string
 	first, last, next bool
 	count             uint32
 	commit            bool
 	consumer, group   string
-	headers           bool
+	headers, v1       bool
 	file              string
-	encoder           messageEncoder
-	namer             *schemaNamer
 }
 
 func messagePollCommand() *command {
 	var f pollFlags
 	return &command{
-		use: "poll STREAM TOPIC [PARTITION]", short: "Poll messages",
-		long: `Poll messages of a partition, starting at exactly one of --offset, --first,
+		use: "poll STREAM TOPIC [PARTITION]", short: "Print some messages of a partition, as consume --to end does",
+		long: `Print messages of a partition, starting at exactly one of --offset, --first,
 --last, --next and --timestamp. With --output json each message is one line.
 
-A timestamp is 2026-01-31, "2026-01-31 12:00:00" or 2026-01-31T12:00 in the local
-time zone, RFC 3339, "1h ago" or 1h, today, yesterday (both from midnight on), or a
-number of seconds, ms, µs or ns since 1970, distinguished by its magnitude.
-
-With --group it joins a consumer group, polls its assigned partitions after the offsets
-that the group has committed, and leaves; this causes a rebalance. PARTITION is
-required only without --group.`,
-		example:          "  galgo message poll orders events 0 --first -m 10\n  galgo message poll orders events 0 --next --auto-commit -c worker\n  galgo message poll orders events 0 --timestamp \"1h ago\" -m 10\n  galgo message poll orders events --group workers -m 100 --auto-commit",
+With --group it joins a consumer group, reads its assigned partitions from the
+group's next offsets, and leaves; this causes a rebalance. PARTITION is required
+only without --group.`,
+		example:          "  galgo message poll shop.orders 0 --first -m 10\n  galgo message poll shop.orders 0 --next --auto-commit -c worker\n  galgo message poll shop.orders --group workers -m 100 --auto-commit",
 		args:             between(2, 3),
 		connects:         true,
 		legacyShorthands: map[string]string{"o": "offset", "a": "auto-commit"},
@@ -51,244 +44,180 @@ required only without --group.`,
 			fs.StringVar(&f.offset, "offset", "", "from this offset on")
 			fs.BoolVarP(&f.first, "first", "f", false, "from the first message on")
 			fs.BoolVarP(&f.last, "last", "l", false, "the last messages")
-			fs.BoolVarP(&f.next, "next", "n", false, "after the consumer's stored offset")
-			fs.StringVar(&f.timestamp, "timestamp", "", "from the first batch stored then or later")
+			fs.BoolVarP(&f.next, "next", "n", false, "from the consumer's next offset on")
+			fs.StringVar(&f.timestamp, "timestamp", "", "from the first batch stored then or later; times as for consume")
 			fs.Uint32VarP(&f.count, "message-count", "m", 1, "maximum number of messages")
 			acceptCommas(fs, "message-count")
-			fs.BoolVar(&f.commit, "auto-commit", false, "commit the offset of the last message, after all are written out")
+			fs.BoolVar(&f.commit, "auto-commit", false, "commit the messages, after all are written out")
 			fs.StringVarP(&f.consumer, "consumer", "c", idPrefix+"1", "consumer, a number or a name")
-			fs.StringVarP(&f.group, "group", "g", "", "poll as a member of this consumer group, a number or a name")
+			fs.StringVarP(&f.group, "group", "g", "", "read as a member of this consumer group, a number or a name")
 			fs.BoolVarP(&f.headers, "show-headers", "s", false, "print user headers, a column each")
 			fs.StringVar(&f.file, "output-file", "", "write the payloads here, back to back, instead of printing")
-			f.encoder.register(fs)
+			registerV1Form(fs, &f.v1)
 		},
-		run: func(ctx context.Context, e *env, args []string) error { return messagePoll(ctx, e, &f, args) },
+		run: f.run,
 	}
 }
 
-func messagePoll(ctx context.Context, e *env, f *pollFlags, args []string) error {
-	if f.encoder.v1 {
-		e.globals.output = outputJSON
-	}
-	r := client.PollRequest{Count: f.count}
-	var err error
-	if r.Stream, r.Topic, err = parseStreamTopic(args); err != nil {
+func (f *pollFlags) run(ctx context.Context, e *env, args []string) error {
+	only, badPartition := parsePolledPartition(args)
+	who, badConsumer := f.who(len(args) > 2)
+	start, badStart := f.start()
+	err := cmp.Or(badPartition, badConsumer, badStart)
+	if err != nil {
 		return err
 	}
-	var only []uint32
-	if len(args) > 2 {
-		if r.Partition, err = parseUint32("PARTITION", args[2]); err != nil {
+	return e.onTopic(ctx, args, func(limited context.Context, c *client.Client, topic client.TopicRef) (err error) {
+		p := polling{pollFlags: f, e: e, topic: partitionOfTopic(c, topic), name: topic.Name, start: start}
+		if len(only) > 0 {
+			p.topic.partition = only[0]
+		}
+		if p.topic.partition >= topic.Partitions {
+			return errNoPartition(topic, p.topic.partition)
+		}
+		defer func() { err = p.topic.nameMissing(limited, err, p.who) }()
+		p.who, err = p.topic.resolveConsumer(limited, who, orElse(f.group, f.consumer))
+		switch {
+		case err != nil:
 			return err
+		case f.group == "":
+			return p.run(ctx, only)
 		}
-		only = append(only, r.Partition)
-	}
-	if r.Consumer, err = f.who(len(only) > 0); err != nil {
-		return err
-	}
-	if r.Strategy, err = f.strategy(); err != nil {
-		return err
-	}
-	return e.with(ctx, func(limited context.Context, c *client.Client) (err error) {
-		if r.Stream, r.Topic, err = resolveTopic(limited, c, args); err != nil {
-			return err
-		}
-		e.topics = append(e.topics, topicIDs{r.Stream, r.Topic})
-		p := partitionRef{c, r.Stream, r.Topic, r.Partition}
-		f.namer = newSchemaNamer(e, p)
-		defer func() { err = p.nameMissing(limited, err, r.Consumer) }()
-		if r.Consumer, err = p.resolveConsumer(limited, r.Consumer, orElse(f.group, f.consumer)); err != nil {
-			return err
-		}
-		if f.commit {
-			return pollAs(limited, c, r, only, func(batches []*client.Batch) error { return f.writeAndCommit(ctx, e, c, r, batches) })
-		}
-		var polled []*client.Batch
-		err = pollAs(limited, c, r, only, func(batches []*client.Batch) error { polled = batches; return nil })
-		if err != nil {
-			return err
-		}
-		return f.write(ctx, e, polled)
+		// It stays a member until the commit, so that no other member gets the same messages meanwhile.
+		return asMember(limited, c, p.topic.stream, p.topic.topic, p.who.ID, func(assigned []uint32) error {
+			partitions, err := partitionsToPoll(assigned, only)
+			if err != nil {
+				return err
+			}
+			return p.run(ctx, partitions)
+		})
 	})
 }
 
-// writeAndCommit writes the messages, and only then commits their offsets, so unwritten messages
-// are redelivered. Writing may take longer than the command's timeout, so the commit gets a new
-// one.
-func (f *pollFlags) writeAndCommit(ctx context.Context, e *env, c *client.Client, r client.PollRequest, batches []*client.Batch) error {
-	if err := f.write(ctx, e, batches); err != nil {
+func parsePolledPartition(args []string) ([]uint32, error) {
+	if len(args) < 3 {
+		return nil, nil
+	}
+	partition, err := parseUint32("PARTITION", args[2])
+	return []uint32{partition}, err
+}
+
+// who returns the consumer or the group that polls.
+func (f *pollFlags) who(hasPartition bool) (galgo.Consumer, error) {
+	switch {
+	case f.group != "":
+		id, err := parseID("--group", f.group)
+		return galgo.Consumer{Kind: galgo.ConsumerGroup, ID: id}, err
+	case !hasPartition:
+		return galgo.Consumer{}, usagef("want PARTITION, or --group")
+	}
+	id, err := parseID("--consumer", f.consumer)
+	return galgo.Consumer{Kind: galgo.ConsumerSingle, ID: id}, err
+}
+
+// start returns the zero position for the next offset of the consumer, which is the default of a group.
+func (f *pollFlags) start() (client.Position, error) {
+	var given []client.Position
+	var errs []error
+	if f.offset != "" {
+		offset, err := parseUint64("--offset", f.offset)
+		given, errs = append(given, client.AtOffset(offset)), append(errs, err)
+	}
+	if f.timestamp != "" {
+		µs, err := parseWhen("--timestamp", f.timestamp, time.Now())
+		given, errs = append(given, client.AtTime(timeOfMicros(µs))), append(errs, err)
+	}
+	if f.first {
+		given = append(given, client.Beginning())
+	}
+	if f.last {
+		given = append(given, client.Last(uint64(f.count)))
+	}
+	if f.next || f.group != "" && len(given) == 0 {
+		given = append(given, client.Position{})
+	}
+	if len(given) != 1 {
+		return client.Position{}, usagef("want exactly one of --offset, --first, --last, --next and --timestamp")
+	}
+	return given[0], cmp.Or(errs...)
+}
+
+// polling is one run of message poll.
+type polling struct {
+	*pollFlags
+	e     *env
+	topic partitionRef
+	name  string
+	who   galgo.Consumer
+	start client.Position
+}
+
+// run commits only when all messages are written, so that the others are delivered again.
+func (p *polling) run(ctx context.Context, partitions []uint32) error {
+	r, finish, err := p.newReading()
+	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, e.globals.timeout)
-	defer cancel()
-	if err := commitPolled(ctx, c, r, batches); err != nil {
-		return fmt.Errorf("the messages are written, but will be redelivered, as their offset is not stored: %w", err)
+	next := map[uint32]uint64{}
+	for i := 0; i < len(partitions) && r.left > 0 && err == nil; i++ {
+		left := r.left
+		err = p.read(ctx, r, partitions[i])
+		if r.left < left {
+			next[partitions[i]] = r.next
+			p.e.say("Read %s of partition %d of %s; the next offset is %d.", human.Count(left-r.left, "message"), partitions[i], p.name, r.next)
+		}
+	}
+	err = errors.Join(err, finish(err == nil))
+	if err != nil || !p.commit {
+		return err
+	}
+	for partition, offset := range next {
+		err = p.commitUpTo(ctx, partition, offset)
+		if err != nil {
+			return fmt.Errorf("the messages are written, but will be delivered again, because their commit has failed: %w", err)
+		}
 	}
 	return nil
 }
 
-// write checks the messages and writes them to the file or to stdout.
-func (f *pollFlags) write(ctx context.Context, e *env, batches []*client.Batch) error {
-	for _, b := range batches {
-		if err := b.Verify(); err != nil {
+// newReading returns one with the output that the flags choose, and the function that completes that output.
+func (p *polling) newReading() (r *reading, finish func(succeeded bool) error, _ error) {
+	r, finish = newReading(p.e, p.topic.client, "message poll", nil), func(bool) error { return nil }
+	r.left = uint64(p.count)
+	switch {
+	case p.file != "":
+		f, err := os.Create(p.file)
+		if err != nil {
+			return nil, nil, err
+		}
+		r.out, _ = newTextPrinter(f, "%v") // The format is valid.
+		finish = func(bool) error { return f.Close() }
+	case p.e.globals.output == outputJSON || p.v1:
+		r.out, r.namer = newJSONPrinter(escape.JSON(p.e.program.Stdout), formPrinted.orV1(p.v1)), newSchemaNamer(p.e, p.topic.client)
+	default:
+		t := &messageTable{e: p.e, showsHeaders: p.headers}
+		r.out, finish = t, t.finish
+	}
+	return r, finish, nil
+}
+
+func (p *polling) read(ctx context.Context, r *reading, partition uint32) error {
+	cfg := client.ReaderConfig{Topics: []string{p.name}, Partitions: []uint32{partition}, Start: p.start, End: client.End(), VerifyChecksums: true}
+	if p.start == (client.Position{}) { // Only a poll tells a consumer that messages after its offset were deleted.
+		b, err := r.client.Poll(ctx, client.PollRequest{Consumer: p.who, Stream: p.topic.stream, Topic: p.topic.topic, Partition: partition, Strategy: galgo.FromNext(), Count: 1})
+		if err != nil || b.Len() == 0 || b.PartitionID != partition { // The partition may have moved to another member.
 			return err
 		}
-		e.say("%s of partition %d, whose current offset is %d", human.Count(uint64(b.Len()), "message"), b.PartitionID, b.CurrentOffset)
+		cfg.Start = client.AtOffset(firstOffsetOf(b))
 	}
-	if f.file != "" {
-		return writePayloads(f.file, batches)
-	}
-	return f.print(ctx, e, batches)
+	return r.run(ctx, cfg)
 }
 
-// who returns the consumer or the group that polls.
-func (f *pollFlags) who(partition bool) (galgo.Consumer, error) {
-	if f.group == "" {
-		if !partition {
-			return galgo.Consumer{}, usagef("want PARTITION, or --group")
-		}
-		id, err := parseID("--consumer", f.consumer)
-		return galgo.Consumer{Kind: galgo.ConsumerSingle, ID: id}, err
-	}
-	if !f.next && f.offset == "" && f.timestamp == "" && !f.first && !f.last {
-		f.next = true // from the group's stored offsets
-	}
-	id, err := parseID("--group", f.group)
-	return galgo.Consumer{Kind: galgo.ConsumerGroup, ID: id}, err
-}
-
-// messagesOf yields the messages of all batches, each with its partition.
-func messagesOf(batches []*client.Batch) iter.Seq2[uint32, galgo.Message] {
-	return func(yield func(uint32, galgo.Message) bool) {
-		for _, b := range batches {
-			for m := range b.Messages() {
-				if !yield(b.PartitionID, m) {
-					return
-				}
-			}
-		}
-	}
-}
-
-func (f *pollFlags) strategy() (galgo.PollingStrategy, error) {
-	var given []galgo.PollingStrategy
-	if f.offset != "" {
-		offset, err := parseUint64("--offset", f.offset)
-		if err != nil {
-			return galgo.PollingStrategy{}, err
-		}
-		given = append(given, galgo.FromOffset(offset))
-	}
-	if f.timestamp != "" {
-		µs, err := parseWhen("--timestamp", f.timestamp, time.Now())
-		if err != nil {
-			return galgo.PollingStrategy{}, err
-		}
-		given = append(given, galgo.FromTimestamp(µs))
-	}
-	if f.first {
-		given = append(given, galgo.FromFirst())
-	}
-	if f.last {
-		given = append(given, galgo.FromLast())
-	}
-	if f.next {
-		given = append(given, galgo.FromNext())
-	}
-	if len(given) != 1 {
-		return galgo.PollingStrategy{}, usagef("want exactly one of --offset, --first, --last, --next and --timestamp")
-	}
-	return given[0], nil
-}
-
-func writePayloads(name string, batches []*client.Batch) error {
-	out, err := os.Create(name)
-	if err != nil {
+// commitUpTo never moves a consumer backwards.
+func (p *polling) commitUpTo(ctx context.Context, partition uint32, next uint64) error {
+	o, found, err := p.topic.client.Offset(ctx, p.who, p.topic.stream, p.topic.topic, partition)
+	if err != nil || found && o.Stored >= next-1 {
 		return err
 	}
-	for _, m := range messagesOf(batches) {
-		if _, err := out.Write(m.Payload); err != nil {
-			out.Close()
-			return err
-		}
-	}
-	return out.Close()
-}
-
-func (f *pollFlags) print(ctx context.Context, e *env, batches []*client.Batch) error {
-	if e.globals.output == outputJSON {
-		for partition, m := range messagesOf(batches) {
-			var decoded payload.Record
-			f.namer.addSums(ctx, f.encoder.decode(partition, &m), &decoded)
-			line, err := f.encoder.withDecoded(&m, &decoded)
-			if err == nil {
-				err = e.printJSON(line)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	var all []messageline.Printed
-	keys := map[int]string{} // by index in all
-	for partition, m := range messagesOf(batches) {
-		r := f.encoder.decode(partition, &m)
-		p := messageline.PrintedOf(r, &m)
-		p.Payload.Text = string(r.Value) // The table quotes what is not text.
-		if r.Tombstone && e.humanized() {
-			p.Payload.Text = "(tombstone)"
-		}
-		if r.Key != nil {
-			keys[len(all)] = string(r.Key)
-		}
-		all = append(all, p)
-	}
-	t := messageTable(all, f.headers)
-	if e.humanized() && len(keys) > 0 { // Piped output keeps its columns, for scripts.
-		t[0] = append(t[0], "Key")
-		for i := range all {
-			t[i+1] = append(t[i+1], keys[i])
-		}
-	}
-	return e.print(nil, t)
-}
-
-func messageTable(all []messageline.Printed, withHeaders bool) table {
-	var keys []string
-	if withHeaders {
-		for _, p := range all {
-			for _, h := range p.Headers {
-				if !slices.Contains(keys, h.Key) {
-					keys = append(keys, h.Key)
-				}
-			}
-		}
-	}
-	t := table{{"Offset", "Timestamp", "ID", "Length", "Payload"}}
-	for _, key := range keys {
-		t[0] = append(t[0], key)
-	}
-	for _, p := range all {
-		row := []any{p.Offset, p.Timestamp, p.ID, sizeCell(uint64(p.Length)), p.Payload.Text}
-		for _, key := range keys {
-			row = append(row, headerCell(p.Headers, key))
-		}
-		t.add(row...)
-	}
-	return t
-}
-
-// headerCell joins the values of the headers that have a key.
-func headerCell(headers []messageline.PrintedHeader, key string) string {
-	var values []string
-	for _, h := range headers {
-		switch {
-		case h.Key != key:
-		case h.Value == nil:
-			values = append(values, "(null)")
-		default:
-			values = append(values, *h.Value)
-		}
-	}
-	return strings.Join(values, ", ")
+	return p.topic.client.StoreOffset(ctx, p.who, p.topic.stream, p.topic.topic, partition, next-1)
 }

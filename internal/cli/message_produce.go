@@ -12,7 +12,6 @@ import (
 	"galgo/client"
 	"galgo/internal/cli/human"
 	"galgo/internal/message/payload"
-	"galgo/internal/message/record"
 )
 
 type produceFlags struct {
@@ -25,7 +24,9 @@ type produceFlags struct {
 	partition int64
 	dryRun    bool
 
-	otherKeys []*payload.SubjectEncoder // for tombstones
+	otherKeys  []*payload.SubjectEncoder // for tombstones
+	compressor client.Compressor
+	checked    checkedRecords
 }
 
 func produceCommand() *command {
@@ -67,29 +68,26 @@ it there. That may take a read of the topic, which --partition avoids.`,
 
 func (f *produceFlags) run(ctx context.Context, e *env, args []string) error {
 	name, values := args[0], args[1:]
-	if f.partition > 1<<32-1 || f.partition < -1 {
-		return usagef("--partition %d: want %s", f.partition, uint32Forms)
-	}
 	if f.keys.tombstone && f.keys.fixed != nil {
 		if len(values) > 0 || f.input.file != "" {
 			return usagef("a tombstone has no value: give either --key, or the keys as the input")
 		}
 		values = []string{""} // The key itself could be taken for a file, or for stdin.
 	}
-	if err := cmp.Or(e.globals.refuseNumberAsPassword("--partition"), f.keys.check(), f.input.choose(values, f.keys.field != "")); err != nil {
+	if err := cmp.Or(checkPartitionFlag("--partition", f.partition), e.globals.refuseNumberAsPassword("--partition"), f.keys.check(), f.input.choose(values, f.keys.field != "")); err != nil {
 		return err
 	}
 	for i, text := range f.headers {
 		f.headers[i] = translateHeader(text)
 	}
-	headers, err := encodeHeaders(f.headers)
+	headers, badHeader := parseHeaders(f.headers)
 	compressor, badCodec := parseCompression(f.codec)
-	if err := cmp.Or(err, badCodec, f.schema.load(ctx, e, name)); err != nil {
+	err := cmp.Or(badHeader, badCodec, f.schema.load(ctx, e, name))
+	if err != nil {
 		return err
 	}
-	var common galgo.Record
-	new(record.Decoder).Decode(galgo.Message{UserHeaders: headers}, &common)
-	common = galgo.Record{Topic: name, Partition: uint32(f.partition), Headers: common.Headers}
+	f.compressor = compressor
+	common := f.common(name, headers)
 	if err := f.delay.check(e, &common); err != nil {
 		return err
 	}
@@ -99,11 +97,11 @@ func (f *produceFlags) run(ctx context.Context, e *env, args []string) error {
 
 	return e.with(ctx, func(limited context.Context, c *client.Client) error {
 		topic, err := useTopic(limited, e, c, name)
+		if err == nil {
+			err = f.checkPartition(topic)
+		}
 		if err != nil {
 			return err
-		}
-		if f.partition >= int64(topic.Partitions) {
-			return errNoPartition(topic, uint32(f.partition))
 		}
 		if err := f.schema.useCluster(limited, e, c.Admin().Schemas(), topic.Name, &f.input, &common); err != nil {
 			return err
@@ -116,20 +114,52 @@ func (f *produceFlags) run(ctx context.Context, e *env, args []string) error {
 				return err
 			}
 		}
-		if f.keys.tombstone && !f.keys.force {
-			if err := refuseTombstoneAsValue(limited, c, topic); err != nil {
-				return err
-			}
+		to, err := f.sinkFor(ctx, limited, e, c, topic)
+		if err != nil {
+			return err
 		}
 		f.delay.noteNoQueue(limited, e, c, topic.Name)
-		var to recordSink
-		if f.checkKeys(limited, e, c, topic) {
-			to = newKeyDeleter(ctx, e, c, topic.Name)
-		} else {
-			to = client.NewWriter(c, client.WriterConfig{ManualPartitions: f.partition >= 0, Compression: compressor})
+		stored := produced{}
+		err = f.send(ctx, e, to, common, values, stored.add) // without a deadline, because stdin may be slow
+		if err != nil {
+			return err
 		}
-		return f.send(ctx, e, to, common, values) // without a deadline, because stdin may be slow
+		return stored.report(e, name)
 	})
+}
+
+// checkPartitionFlag takes -1 for none.
+func checkPartitionFlag(flag string, partition int64) error {
+	if partition > 1<<32-1 || partition < -1 {
+		return usagef("%s %d: want %s", flag, partition, uint32Forms)
+	}
+	return nil
+}
+
+func (f *produceFlags) checkPartition(topic client.TopicRef) error {
+	if f.partition >= int64(topic.Partitions) {
+		return errNoPartition(topic, uint32(f.partition))
+	}
+	return nil
+}
+
+// common returns the fields that all records have.
+func (f *produceFlags) common(topic string, headers []galgo.RecordHeader) galgo.Record {
+	return galgo.Record{Topic: topic, Partition: uint32(f.partition), Headers: headers}
+}
+
+// sinkFor returns what stores the records in a topic. It checks the topic within limited, and its result works until ctx ends.
+func (f *produceFlags) sinkFor(ctx, limited context.Context, e *env, c *client.Client, topic client.TopicRef) (recordSink, error) {
+	if f.keys.tombstone && !f.keys.force {
+		err := refuseTombstoneAsValue(limited, c, topic)
+		if err != nil {
+			return nil, err
+		}
+	}
+	if f.checkKeys(limited, e, c, topic) {
+		return newKeyDeleter(ctx, e, c, topic.Name), nil
+	}
+	return client.NewWriter(c, client.WriterConfig{ManualPartitions: f.partition >= 0, Compression: f.compressor}), nil
 }
 
 // checkKeys warns of keys that will not have their effect, and reports whether tombstones must search for theirs.
@@ -161,16 +191,31 @@ func (f *produceFlags) open(ctx context.Context, e *env, values []string, r *gal
 	f.schema.keysAreCells = f.schema.isTable && f.keys.field != ""
 	f.input.hasSchema = f.schema.encoder != nil || f.schema.values != nil
 	f.keys.nullIsEmpty = f.schema.isTable
-	return f.input.open(ctx, e, values, func(text []byte) error { return f.fill(r, text) })
+	return f.input.open(ctx, e, values, func(text []byte) error {
+		err := f.encode(r, text)
+		if err == nil && !f.dryRun && (f.input.hasSchema || f.schema.keys != nil) {
+			f.checked.keep(r)
+		}
+		return err
+	})
 }
 
-// fill sets the key and the value of r. They are valid until the next call.
-func (f *produceFlags) fill(r *galgo.Record, text []byte) error {
-	if err := f.keys.fill(r, text); err != nil {
+// encode sets the key and the value of r. They are valid until the next call.
+func (f *produceFlags) encode(r *galgo.Record, text []byte) error {
+	err := f.keys.fill(r, text)
+	if err != nil {
 		return err
 	}
-	f.delay.stamp(r)
 	return f.schema.encode(r)
+}
+
+// fill completes the next record that is to be sent.
+func (f *produceFlags) fill(r *galgo.Record, text []byte) error {
+	f.delay.stamp(r)
+	if f.checked.take(r) {
+		return nil
+	}
+	return f.encode(r, text)
 }
 
 // inEachEncoding sends a filled record, and a tombstone again for each other version that its key fits.
@@ -187,8 +232,8 @@ func (f *produceFlags) inEachEncoding(r galgo.Record, text []byte, send func(gal
 	return err
 }
 
-// send sends the input as records that have the fields of common.
-func (f *produceFlags) send(ctx context.Context, e *env, writer recordSink, common galgo.Record, values []string) error {
+// send is the loop of all commands that send their input. The records have the fields of common.
+func (f *produceFlags) send(ctx context.Context, e *env, writer recordSink, common galgo.Record, values []string, onStored func(client.Stored)) error {
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
 	source, err := f.open(reading, e, values, &common)
@@ -197,13 +242,14 @@ func (f *produceFlags) send(ctx context.Context, e *env, writer recordSink, comm
 	}
 	defer source.close()
 
-	stored := produced{}
+	var stored uint64
 	done := func(s client.Stored, err error) {
 		if err != nil {
 			stop() // Otherwise the failure would show only when a slow input goes on.
 			return
 		}
-		stored.add(s)
+		stored++
+		onStored(s)
 	}
 	var emptyKeys uint64
 	err = source.each(func(text []byte) error {
@@ -222,8 +268,8 @@ func (f *produceFlags) send(ctx context.Context, e *env, writer recordSink, comm
 	if failure := writer.Close(context.WithoutCancel(ctx)); failure != nil {
 		err = explainLargeBatch(failure, source.largest)
 	}
-	if err != nil && len(stored) > 0 {
-		err = fmt.Errorf("%w\n%s has stored %s of the input", err, common.Topic, human.Count(stored.total(), "message"))
+	if err != nil && stored > 0 {
+		err = fmt.Errorf("%w\n%s has stored %s of the input", err, common.Topic, human.Count(stored, "message"))
 	}
 	if err != nil {
 		return err
@@ -231,7 +277,10 @@ func (f *produceFlags) send(ctx context.Context, e *env, writer recordSink, comm
 	if emptyKeys > 0 {
 		e.say("The key is empty in %s. That is one key, for partitions and for compaction.", human.Count(emptyKeys, "message"))
 	}
-	return stored.report(e, common.Topic, source.blank)
+	if source.blank > 0 {
+		e.say("Skipped %s.", human.Count(source.blank, "blank line"))
+	}
+	return nil
 }
 
 // interruptedError is context.Canceled in words for the person who has pressed Ctrl-C.
@@ -241,7 +290,7 @@ func (interruptedError) Error() string { return "interrupted before the end of t
 func (interruptedError) Unwrap() error { return context.Canceled }
 
 func errNoPartition(topic client.TopicRef, partition uint32) error {
-	return galgo.Errorf(galgo.CodePartitionNotFound, "%s has no partition %d: it has %d, numbered from 0", topic.Name, partition, topic.Partitions)
+	return galgo.Errorf(galgo.CodePartitionNotFound, "there is no partition %d of %s: it has %d, numbered from 0", partition, topic.Name, topic.Partitions)
 }
 
 // produced says where the messages of produce are, by partition.
@@ -270,13 +319,10 @@ func (all produced) total() (n uint64) {
 	return n
 }
 
-func (all produced) report(e *env, topic string, blankLines uint64) error {
+func (all produced) report(e *env, topic string) error {
 	partitions := make([]*producedInPartition, 0, len(all))
 	for _, id := range slices.Sorted(maps.Keys(all)) {
 		partitions = append(partitions, all[id])
-	}
-	if blankLines > 0 {
-		e.say("Skipped %s.", human.Count(blankLines, "blank line"))
 	}
 	switch total := all.total(); {
 	case e.globals.output == outputJSON:

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"galgo"
 	"galgo/internal/message/input"
 )
 
@@ -31,7 +32,8 @@ var formatNames = map[string]string{
 
 // produceInput has the flags that say what produce reads, and how.
 type produceInput struct {
-	hasSchema bool // that encodes the values
+	hasSchema  bool // that encodes the values
+	isVerbatim bool // A blank line is a message too, and a line may be binary.
 
 	file, format string
 	assumed      bool // Neither --format nor the name of the file has said what the format is.
@@ -157,7 +159,9 @@ func (in *produceInput) source(ctx context.Context, from io.Reader, name string,
 	case formatWhole:
 		s.whole = pipe
 	default:
-		s.records = input.NewLines(pipe, options)
+		lines := input.NewLines(pipe, options)
+		lines.KeepBinary = in.isVerbatim
+		s.records = lines
 	}
 	return s
 }
@@ -205,6 +209,8 @@ func (s *produceSource) each(do func([]byte) error) error {
 			return fmt.Errorf("%w, which --key-field expects: for CSV give --format csv", err)
 		case err != nil:
 			return err
+		case s.in.isVerbatim:
+			err = s.pass(do, text)
 		case len(text) == 0, s.in.encoding != input.Binary && len(bytes.TrimLeft(text, " \t")) == 0:
 			s.blank++
 			continue
@@ -223,8 +229,10 @@ func (s *produceSource) each(do func([]byte) error) error {
 }
 
 func (s *produceSource) pass(do func([]byte) error, text []byte) error {
-	if s.largest = max(s.largest, len(text)); len(text) > messageMax {
-		return errMessageTooLarge
+	s.largest = max(s.largest, len(text))
+	err := checkMessageSize(galgo.Message{Payload: text})
+	if err != nil {
+		return err
 	}
 	return do(text)
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"galgo"
 	"galgo/internal/message/search"
 )
 
@@ -22,29 +21,35 @@ type selector struct {
 	matcher search.Matcher
 	begun   time.Time
 	hasHits bool
-	// hasExpressions is false for the older flags, with which jobs wait for a rare field or header, and rely on commits meanwhile.
-	hasExpressions bool
-	named          []string // as missing
+	named   []string // as missing
 }
 
 func newSelector(e *env, filter *search.Filter) selector {
 	return selector{e: e, filter: filter, begun: time.Now()}
 }
 
-func (s *selector) selects(r *galgo.Record, decoded search.Decoded) bool {
-	failedBefore, undecidedBefore := s.hasFailed(), s.filter.Undecided()
-	hit := s.matcher.Selects(s.filter, r, decoded)
-	if s.hasHits = s.hasHits || hit; s.hasFailed() && !failedBefore || undecidedBefore == 0 && s.filter.Undecided() > 0 {
+// judge reports whether the filter selects a message, and whether it could tell. It cannot if a condition fails, or if it
+// has seen only the bytes of a key or a value that could not be decoded.
+func (s *selector) judge(m *readMessage) (selected, isJudged bool) {
+	if s.filter == nil {
+		return true, true
+	}
+	undecided := s.filter.Undecided()
+	if s.matcher.Selects(s.filter, m.Record, m.decoded.Searched()) {
+		s.hasHits = true
+		return true, true
+	}
+	if undecided == 0 && s.filter.HasFailed() {
 		s.e.reportError(fmt.Errorf("filter: %s", s.filter.Report().Reason))
 	}
-	return hit
+	isUnread := m.decoded.Key.Err != nil || m.decoded.Value.Err != nil && s.filter.ReadsDecoded()
+	return false, s.filter.Undecided() == undecided && !isUnread
 }
 
-func (s *selector) hasFailed() bool { return s.filter.HasFailed() }
-
-// mayBeMistyped reports whether nothing was found, and the filter names something that no message has had.
+// mayBeMistyped reports whether nothing was found, and an expression names something that no message has had. With the
+// other flags, jobs wait for a rare field or header, and rely on commits meanwhile.
 func (s *selector) mayBeMistyped() bool {
-	return s.hasExpressions && !s.hasHits && len(s.filter.Report().Missing) > 0
+	return s.filter.HasExpressions() && !s.hasHits && len(s.filter.Report().Missing) > 0
 }
 
 // idle is called before a wait for more messages, which may never end.
@@ -63,13 +68,9 @@ func (s *selector) noteMissing(until string) {
 
 // finish returns an error if the filter has failed on a message.
 func (s *selector) finish() error {
-	if s.noteMissing(""); s.filter.Undecided() == 0 {
+	s.noteMissing("")
+	if !s.filter.HasFailed() {
 		return nil
 	}
-	err := withHint(fmt.Errorf("messages that were left out because the filter failed on them: %d", s.filter.Undecided()), undecidedHint)
-	if s.hasFailed() {
-		return err
-	}
-	s.e.reportError(err)
-	return nil
+	return withHint(fmt.Errorf("messages that were left out because the filter failed on them: %d", s.filter.Undecided()), undecidedHint)
 }

@@ -14,6 +14,12 @@ import (
 // messageMax is the size of the largest message that a server takes: a frame, less the room for the headers of a request.
 const messageMax = 64<<20 - 1<<10
 
+// These limit a batch of an import.
+const (
+	sendBatchMessages = 1000
+	sendBatchBytes    = 1 << 20
+)
+
 var errMessageTooLarge = fmt.Errorf("a message has at most %s bytes, its key and headers included", human.Number(messageMax-batch.FrameHeaderSize))
 
 func sizeInBatch(m galgo.Message) int {

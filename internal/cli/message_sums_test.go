@@ -19,7 +19,7 @@ func TestARawReadAsksForNothingThatNeedsAQuorum(t *testing.T) {
 		[]galgo.Message{{ID: galgo.MessageID{1}, Timestamp: someTime, Payload: []byte{0, 0, 0, 0, 7, 0xff}}})
 	noError(t, err)
 	batch.Batch(body[wire.PollPrefixSize:]).Stamp(1, 10, someTime)
-	s.Script(wire.CommandPollMessages, clienttest.OK(body))
+	scriptFetches(s, body)
 	find := wire.Command(adminapi.FindRecordSchema.Command)
 	s.Script(find, clienttest.OK([]byte(`{"result":{"last_id":1,"expected":true}}`)))
 	line := must(t, environ, "message poll orders events 1 --first -o json").stdout

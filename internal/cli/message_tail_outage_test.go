@@ -15,7 +15,7 @@ import (
 func TestTailOutlastsAnOutage(t *testing.T) {
 	t.Parallel()
 	s, environ := start(t)
-	s.Script(wire.CommandPollMessages, clienttest.Deny(galgo.CodeTransientNotAccepted))
+	s.Script(wire.CommandFetch, clienttest.Deny(galgo.CodeTransientNotAccepted))
 	ctx, interrupt := context.WithCancel(t.Context())
 	in, out := io.Pipe()
 	go func() {
@@ -28,7 +28,7 @@ func TestTailOutlastsAnOutage(t *testing.T) {
 		if said = append(said, lines.Text()); strings.Contains(lines.Text(), "hello") {
 			return
 		}
-		s.Script(wire.CommandPollMessages, clienttest.OK(polledMessages()))
+		scriptFetches(s, polledMessages())
 	}
 	t.Errorf("tail has ended: %q", said)
 }

@@ -23,6 +23,24 @@ func scriptedOffset(from galgo.PollingStrategy) uint64 {
 	return scriptedFirst
 }
 
+// scriptFetches makes each partition offer the messages of a poll to a reader that has not passed them.
+func scriptFetches(s *clienttest.Server, polled []byte) {
+	s.Handle(wire.CommandFetch, func(r *clienttest.Request) clienttest.Answer {
+		asked, _ := wire.DecodeFetchRequest(r.Body)
+		prefix, batches, _ := wire.DecodePollPrefix(polled)
+		var sections []wire.FetchSection
+		var all []byte
+		for _, t := range asked.Targets {
+			section := wire.FetchSection{Partition: t.Partition, CurrentOffset: prefix.CurrentOffset}
+			if t.Strategy.Value <= scriptedFirst {
+				section.Count, section.Bytes, all = prefix.Count, uint32(len(batches)), append(all, batches...)
+			}
+			sections = append(sections, section)
+		}
+		return clienttest.OK(append(wire.AppendFetchSections(nil, sections), all...))
+	})
+}
+
 // furnishReports scripts the reads that galgo has beyond Iggy's commands. Most have nothing to report.
 func furnishReports(s *clienttest.Server) {
 	for _, c := range []wire.Command{

@@ -3,6 +3,7 @@ package cli
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,11 +22,8 @@ import (
 	"galgo/internal/message/input"
 )
 
-const exportPollCount = 1000
-
 type exportFlags struct {
-	resume, skipRemoved bool
-	encoder             messageEncoder
+	resume, skipRemoved, v1 bool
 }
 
 func topicExportCommand() *command {
@@ -44,7 +42,7 @@ After any interruption, --resume completes the FILE.`,
 		flags: func(fs *flagSet) {
 			fs.BoolVar(&f.resume, "resume", false, "complete the export in FILE, if there is one")
 			fs.BoolVar(&f.skipRemoved, "skip-removed", false, "continue if retention deletes messages before they are exported")
-			f.encoder.register(fs)
+			registerV1Form(fs, &f.v1)
 		},
 		run: f.run,
 	}
@@ -64,7 +62,7 @@ func (f *exportFlags) run(ctx context.Context, e *env, args []string) error {
 		return usagef("--resume needs the FILE with the partial export: an export to stdout cannot be resumed")
 	}
 	return e.inTopic(ctx, args, func(_ context.Context, c *client.Client, stream, topic galgo.Identifier) (err error) {
-		x := exporter{exportFlags: f, topic: partitionRef{client: c, stream: stream, topic: topic}, progress: progressLines{e: e, verb: "Exporting"}}
+		x := exporter{exportFlags: f, hasGap: map[uint32]bool{}, topic: partitionRef{client: c, stream: stream, topic: topic}, progress: progressLines{e: e, verb: "Exporting"}}
 		if x.plan, err = planExport(ctx, x.topic); err != nil {
 			return err
 		}
@@ -139,7 +137,8 @@ type exporter struct {
 	topic    partitionRef
 	plan     *exportPlan
 	begun    bool // the output has the first line
-	out      *json.Encoder
+	out      *recordPrinter
+	hasGap   map[uint32]bool // by partition: its last marker is a gap, so compaction may have replaced a message
 	progress progressLines
 	meaning  *topicMeaning
 }
@@ -186,6 +185,10 @@ func (x *exporter) resumeFrom(ctx context.Context, f *os.File) (complete bool, e
 		return false, err
 	}
 	r := newExportReader(io.NewSectionReader(f, 0, whole), input.Options{Name: f.Name(), Encoding: input.UTF8})
+	r.onMarker = func(m exportMarker) error {
+		x.noteMarker(m)
+		return nil
+	}
 	if err := r.eachSoFar(func(inputMessage) error { return ctx.Err() }); err != nil {
 		return false, err
 	}
@@ -221,141 +224,38 @@ func lengthOfWholeLines(f io.ReaderAt, end int64) (int64, error) {
 }
 
 func (x *exporter) write(ctx context.Context, to io.Writer) (err error) {
-	w := bufio.NewWriterSize(to, 64<<10)
-	defer func() {
-		if flushErr := w.Flush(); err == nil {
-			err = flushErr
-		}
-	}()
-	x.out = newLineEncoder(w)
+	x.out = newJSONPrinter(to, formExported.orV1(x.v1))
 	x.progress.total = x.progress.done + x.plan.left()
 	if !x.begun {
-		if err := x.out.Encode(exportMarker{Begin: x.plan}); err != nil {
-			return err
-		}
+		err = x.writeMarker(exportMarker{Begin: x.plan})
 	}
-	for i := range x.plan.Partitions {
-		for r := &x.plan.Partitions[i]; r.First < r.End; {
-			if err := x.writeSome(ctx, r); err != nil {
-				return err
-			}
-		}
+	for i := 0; i < len(x.plan.Partitions) && err == nil; i++ {
+		err = (&partitionExport{exporter: x, offsetRange: &x.plan.Partitions[i]}).write(ctx)
 	}
-	return x.out.Encode(exportMarker{End: true})
-}
-
-var errPurged = errors.New("it was purged or recreated since the export began; start a new export")
-
-// writeSome writes the messages of one poll, and advances r past them.
-func (x *exporter) writeSome(ctx context.Context, r *offsetRange) error {
-	p := x.topic.withPartition(r.Partition)
-	b, err := p.read(ctx, galgo.FromOffset(r.First), uint32(min(exportPollCount, r.End-r.First)))
 	if err == nil {
-		err = b.Verify()
+		err = x.writeMarker(exportMarker{End: true})
 	}
-	switch {
-	case err != nil:
-		return err
-	case b.Len() == 0 && b.CurrentOffset+1 < r.End:
-		return fmt.Errorf("partition %d does not reach offset %d any more: it was purged, or this node is behind or cannot read it", r.Partition, r.End-1)
-	case b.Len() == 0:
-		return x.skip(r, r.End)
-	}
-	if firstOffsetOf(b) > r.First {
-		if end, err := p.deletedFrom(ctx, r.First); err != nil {
-			return err
-		} else if end > r.First {
-			return x.skip(r, min(end, r.End))
-		}
-	}
-	if gaps := b.LastOffset()+1-r.First > uint64(b.Len()); gaps && b.CurrentOffset >= r.End {
-		if err := x.extend(ctx, r); err != nil {
-			return err
-		}
-	}
-	written := 0
-	for m := range b.Messages() {
-		if r.First == r.End { // A poll counts messages and not offsets, so after a gap it returns later ones too.
-			break
-		}
-		if m.ServerTimestamp > r.LastStored {
-			return newerMessage(r, m.Offset)
-		}
-		if m.Offset > r.First {
-			if err := x.writeGap(r, m.Offset); err != nil {
-				return err
-			}
-		}
-		err := x.writeSchemas(ctx, &m)
-		if err != nil {
-			return err
-		}
-		x.encoder.decode(r.Partition, &m)
-		if err := x.out.Encode(x.encoder.exported(&m)); err != nil {
-			return err
-		}
-		r.First++
-		written++
-	}
-	x.progress.add(written)
-	return nil
+	return cmp.Or(err, x.out.flush())
 }
 
-func (x *exporter) writeSchemas(ctx context.Context, m *galgo.Message) error {
-	schemas, err := x.meaning.newSchemasOf(ctx, m)
-	for i := 0; i < len(schemas) && err == nil; i++ {
-		err = x.out.Encode(exportMarker{Schema: &schemas[i]})
-	}
-	return err
-}
-
-func newerMessage(r *offsetRange, offset uint64) error {
-	return fmt.Errorf("partition %d has a newer message at offset %d: %w", r.Partition, offset, errPurged)
-}
-
-// extend moves the end of r to the current end of the partition. Compaction may have removed a message in favour of one
-// that arrived after the export began, and the export would otherwise lack that key altogether. Compaction does not reach
-// the newest messages, so the export still ends. Aborted transactions leave gaps too, but replace nothing.
-func (x *exporter) extend(ctx context.Context, r *offsetRange) error {
-	p := x.topic.withPartition(r.Partition)
-	retention, err := p.client.TopicRetention(ctx, p.stream, p.topic)
-	if err == nil && retention.Compaction == nil {
-		return nil
-	}
-	last, err := p.find(ctx, galgo.FromLast())
+func (x *exporter) writeMarker(m exportMarker) error {
+	x.noteMarker(m)
+	var line bytes.Buffer
+	encoder := json.NewEncoder(&line)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(m)
 	if err != nil {
 		return err
 	}
-	newer, err := p.find(ctx, galgo.FromTimestamp(r.LastStored+1)) // Read second, so that it also detects a purge before the first poll.
+	return x.out.write(line.Bytes())
+}
+
+// noteMarker also gets the markers of a file that is resumed, which may end between a gap and its extension.
+func (x *exporter) noteMarker(m exportMarker) {
 	switch {
-	case err != nil:
-		return err
-	case newer.Offset < r.End:
-		return newerMessage(r, newer.Offset)
-	case last.Unread() == 0 || last.Offset < r.End:
-		return fmt.Errorf("partition %d has lost its newest messages, or this node is behind or cannot read it", r.Partition)
+	case m.Removed != nil:
+		x.hasGap[m.Removed.Partition] = true
+	case m.Extended != nil:
+		delete(x.hasGap, m.Extended.Partition)
 	}
-	more := offsetRange{r.Partition, r.End, last.Offset + 1, last.Time}
-	x.progress.total += more.End - more.First
-	r.End, r.LastStored = more.End, more.LastStored
-	return x.out.Encode(exportMarker{Extended: &more})
-}
-
-// skip handles messages of r below offset end that retention has deleted before they were exported. It fails
-// unless --skip-removed is set.
-func (x *exporter) skip(r *offsetRange, end uint64) error {
-	what := fmt.Sprintf("offsets %d to %d of partition %d were removed before they were exported", r.First, end-1, r.Partition)
-	if !x.skipRemoved {
-		return errors.New(what + ": --skip-removed continues without these messages")
-	}
-	x.progress.e.say("warning: %s", what)
-	return x.writeGap(r, end)
-}
-
-// writeGap records that the offsets of r below end have no messages, and advances r past them.
-func (x *exporter) writeGap(r *offsetRange, end uint64) error {
-	gone := offsetRange{Partition: r.Partition, First: r.First, End: end}
-	x.progress.total -= end - r.First
-	r.First = end
-	return x.out.Encode(exportMarker{Removed: &gone})
 }

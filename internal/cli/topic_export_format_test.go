@@ -2,7 +2,6 @@ package cli
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/message/input"
 	"galgo/internal/message/messageline"
+	"galgo/internal/message/record"
 	"galgo/internal/testutil/testenv"
 )
 
@@ -82,10 +82,9 @@ func utf16LE(s string) []byte {
 // Any message comes back from an export as the same record, and no input makes the reader panic.
 func FuzzMessageLine(f *testing.F) {
 	exported := func(m galgo.Message) []byte {
-		var e messageEncoder
-		e.decode(0, &m)
-		line, _ := json.Marshal(e.exported(&m))
-		return line
+		var r galgo.Record
+		new(record.Decoder).Decode(m, &r)
+		return bytes.TrimSpace(formExported.line(new(messageline.Writer), &readMessage{Record: &r, stored: m}))
 	}
 	for _, m := range append(printableMessages(), oddMessages()...) {
 		f.Add(exported(m), m.UserHeaders, m.Timestamp)

@@ -112,11 +112,9 @@ func (t *topicMeaning) schemaOf(ctx context.Context, ref payload.Ref) (*messagel
 }
 
 // newSchemasOf returns the schemas of a message that no earlier one has had, or that have decoded none.
-func (t *topicMeaning) newSchemasOf(ctx context.Context, m *galgo.Message) (schemas []messageline.Schema, err error) {
-	var r galgo.Record
-	t.decoder.Decode(*m, &r)
+func (t *topicMeaning) newSchemasOf(ctx context.Context, r *galgo.Record) (schemas []messageline.Schema, err error) {
 	for _, isKey := range []bool{true, false} {
-		ref := payload.RefIn(&r, isKey)
+		ref := payload.RefIn(r, isKey)
 		s, seen := t.seen[ref]
 		if !seen && !ref.IsEmpty() && ref.ID <= t.lastID {
 			s, err = t.schemaOf(ctx, ref)
@@ -129,7 +127,7 @@ func (t *topicMeaning) newSchemasOf(ctx context.Context, m *galgo.Message) (sche
 			continue
 		}
 		if s.Sum != "" {
-			d, err := t.reader.Part(ctx, t.name, &r, isKey)
+			d, err := t.reader.Part(ctx, t.name, r, isKey)
 			if err != nil {
 				return nil, err
 			}

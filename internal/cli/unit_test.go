@@ -10,11 +10,20 @@ import (
 	"galgo"
 	"galgo/internal/cli/escape"
 	"galgo/internal/cli/human"
+	"galgo/internal/message/record"
 )
 
 func runtimeVersion() string { return runtime.Version() }
 
 func TestParseHeader(t *testing.T) {
+	stored := func(s string) ([]byte, error) {
+		headers, err := parseHeaders([]string{s})
+		if err != nil {
+			return nil, err
+		}
+		m, _, err := record.Encode(nil, &galgo.Record{Headers: headers})
+		return m.UserHeaders, err
+	}
 	k := galgo.StringValue("k")
 	for s, want := range map[string]galgo.Value{
 		"k:string:a:b": galgo.StringValue("a:b"), "k:int8:-1": galgo.Int8Value(-1), "k:uint64:007": galgo.Uint64Value(7),
@@ -22,12 +31,14 @@ func TestParseHeader(t *testing.T) {
 		"k:float64:NaN": galgo.Float64Value(math.NaN()), "k:float32:+Inf": galgo.Float32Value(float32(math.Inf(1))), "k:string:\xff": galgo.RawValue([]byte{0xff}),
 		"k=b": galgo.StringValue("b"), "k=http://a:80/?b=c": galgo.StringValue("http://a:80/?b=c"), "k:string:a=b": galgo.StringValue("a=b"), "k:uint8=1": galgo.Uint8Value(1),
 	} {
-		if got, err := (&sendFlags{headers: []string{s}}).userHeaders(); err != nil || !bytes.Equal(got, fields(k, want)) {
+		got, err := stored(s)
+		if err != nil || !bytes.Equal(got, fields(k, want)) {
 			t.Errorf("%s is %x, %v, want %v", s, got, err, want)
 		}
 	}
 	for _, s := range []string{"", "k", "=v", "k:string", ":string:x", "k:int8:300", "k:nothing:1", "k:uint8:-1"} {
-		if got, err := (&sendFlags{headers: []string{s}}).userHeaders(); err == nil {
+		got, err := stored(s)
+		if err == nil {
 			t.Errorf("%q is %x, want an error", s, got)
 		}
 	}

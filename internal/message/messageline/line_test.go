@@ -70,8 +70,10 @@ func TestGoldenLines(t *testing.T) {
 		if got := describe(decoded(m)); got != describe(&r) {
 			t.Errorf("%s is read as %s", w.Buf, got)
 		}
-		if printed, _ := json.Marshal(PrintedOf(&r, &m)); describe(decoded(read(t, string(printed)).Message)) != describe(&r) {
-			t.Errorf("%s is read as another record", printed)
+		w.Reset()
+		w.Printed(&r, &m)
+		if !json.Valid(w.Buf) || describe(decoded(read(t, string(w.Buf)).Message)) != describe(&r) {
+			t.Errorf("%s is read as another record", w.Buf)
 		}
 	}
 }

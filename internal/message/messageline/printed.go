@@ -1,8 +1,10 @@
 package messageline
 
 import (
+	"bytes"
 	"encoding/hex"
 	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -12,99 +14,151 @@ import (
 	"galgo/internal/message/record"
 )
 
-// Printed is the older form of a line, for encoding/json. message poll, tail and topic export keep it, because scripts read their output.
-type Printed struct {
-	Partition uint32          `json:"partition_id"`
-	Offset    uint64          `json:"offset"`
-	Timestamp string          `json:"timestamp"`
-	Origin    string          `json:"origin_timestamp,omitempty"`
-	ID        string          `json:"id"`
-	Length    int             `json:"length"`
-	Payload   PrintedBytes    `json:"payload"`
-	Headers   []PrintedHeader `json:"headers,omitempty"`
-	// Key is a PrintedBytes. It is absent if there is no key, except that a tombstone then has null.
-	Key          any    `json:"key,omitempty"`
-	Tombstone    bool   `json:"tombstone,omitempty"`
-	OriginMicros string `json:"origin_timestamp_us,omitempty"` // for a time that Origin cannot hold
-	// StoredHeaders is only in exports. It replaces Headers, Key and Tombstone.
-	StoredHeaders []byte `json:"headers_base64,omitempty"`
-}
+// This file writes the older form of a line. message poll, tail and topic export keep it, because scripts read their output.
 
-// PrintedBytes has text if the bytes are UTF-8, and base64 if not.
-type PrintedBytes struct {
-	Text   string `json:"text,omitempty"`
-	Base64 []byte `json:"base64,omitempty"`
-}
-
-// PrintedHeader is a header of Printed.
+// PrintedHeader is a header in the older form.
 type PrintedHeader struct {
-	Key      string  `json:"key"`
-	KeyType  string  `json:"key_type,omitempty"` // unless it is string
-	Kind     string  `json:"kind"`
-	Value    *string `json:"value"`
-	Verbatim bool    `json:"verbatim,omitempty"`
+	Key      string
+	KeyType  string // empty if it is string
+	Kind     string
+	Value    *string
+	Verbatim bool
 }
 
-// undecodableName is the key of the only header of Printed if the user headers are not a list.
+// undecodableName is the key of the only header in the older form if the user headers are not a list.
 const undecodableName = "(undecodable)"
 
-// PrintedOf returns the older form of a record, and of the message from which it was decoded.
-func PrintedOf(r *galgo.Record, m *galgo.Message) Printed {
-	id := m.ID
-	slices.Reverse(id[:]) // It is printed as the number that the protocol defines.
-	p := Printed{
-		Partition: r.Partition, Offset: r.Offset, Timestamp: when.Timestamp(m.ServerTimestamp),
-		ID: hex.EncodeToString(id[:]), Length: len(r.Value), Payload: printedBytesOf(r.Value), Tombstone: r.Tombstone,
+// Printed writes the older form of a record, and of the message from which it was decoded.
+func (w *Writer) Printed(r *galgo.Record, m *galgo.Message) { w.printed(r, m, false) }
+
+// Exported is Printed for an export. It loses nothing, and is no longer than LengthMax.
+func (w *Writer) Exported(r *galgo.Record, m *galgo.Message) { w.printed(r, m, true) }
+
+func (w *Writer) printed(r *galgo.Record, m *galgo.Message, isExport bool) {
+	start, headers, origin := len(w.Buf), PrintedHeaders(r, m), r.Time
+	isStored := isExport && (!haveText(r.Headers) || len(r.Key) > headerTextMax || slices.ContainsFunc(headers, mayBeMisread))
+	if isStored {
+		origin = record.TimeOf(m.Timestamp) // Any other time of the record is in the stored headers.
 	}
-	p.setOrigin(r.Time)
-	if r.Key != nil {
-		p.Key = printedBytesOf(r.Key)
-	} else if r.Tombstone {
-		p.Key = (*PrintedBytes)(nil)
+	w.Number(`{"partition_id":`, uint64(r.Partition))
+	w.Number(`,"offset":`, r.Offset)
+	w.printedTime(`,"timestamp":"`, &w.stored, r.StoredAt)
+	if !isExport || !needsMicros(origin) {
+		w.printedTime(`,"origin_timestamp":"`, &w.sent, origin)
 	}
+	w.RawStr(`,"id":"`)
+	w.Buf = AppendPrintedID(w.Buf, m.ID)
+	w.Number(`","length":`, uint64(len(r.Value)))
+	w.printedBytes(`,"payload":`, r.Value, isExport && len(r.Value) > valueTextMax)
+	if !isStored {
+		w.printedHeaders(headers)
+		w.printedKey(r)
+	}
+	if needsMicros(origin) {
+		w.RawStr(`,"origin_timestamp_us":"`)
+		w.Buf = append(appendMicros(w.Buf, origin), '"')
+	}
+	if isStored {
+		w.base64(`,"headers_base64":`, m.UserHeaders)
+	}
+	w.RawStr("}")
+	w.escapeSeparators(start)
+}
+
+// mayBeMisread reports whether the text of a header may not give its bytes back, as that of a key that is no string.
+func mayBeMisread(h PrintedHeader) bool { return h.Key == undecodableName || h.KeyType != "" }
+
+// AppendPrintedID appends an id in hexadecimal, as the number that the protocol defines.
+func AppendPrintedID(b []byte, id galgo.MessageID) []byte {
+	slices.Reverse(id[:])
+	return hex.AppendEncode(b, id[:])
+}
+
+func (w *Writer) printedTime(before string, cache *dateCache, t time.Time) {
+	w.RawStr(before)
+	if t.IsZero() {
+		w.RawStr(when.Unset)
+	} else {
+		w.Raw(cache.of(t))
+	}
+	w.RawStr(`"`)
+}
+
+// printedBytes writes an object with text if the bytes are UTF-8, and with base64 if not.
+func (w *Writer) printedBytes(before string, data []byte, inBase64 bool) {
+	w.RawStr(before)
+	switch {
+	case len(data) == 0:
+		w.RawStr("{")
+	case inBase64 || !utf8.Valid(data):
+		w.base64(`{"base64":`, data)
+	default:
+		w.RawStr(`{"text":`)
+		w.ByteStr(data)
+	}
+	w.RawStr("}")
+}
+
+func (w *Writer) printedKey(r *galgo.Record) {
+	switch {
+	case r.Key != nil:
+		w.printedBytes(`,"key":`, r.Key, false)
+	case r.Tombstone: // A reader refuses a tombstone whose key may have been forgotten.
+		w.RawStr(`,"key":null`)
+	}
+	if r.Tombstone {
+		w.RawStr(`,"tombstone":true`)
+	}
+}
+
+func (w *Writer) printedHeaders(all []PrintedHeader) {
+	if len(all) == 0 {
+		return
+	}
+	text := func(before, s string) {
+		w.RawStr(before)
+		w.Str(strings.ToValidUTF8(s, "\uFFFD"))
+	}
+	w.RawStr(`,"headers":[`)
+	for _, h := range all {
+		text(`{"key":`, h.Key)
+		if h.KeyType != "" {
+			text(`,"key_type":`, h.KeyType)
+		}
+		text(`,"kind":`, h.Kind)
+		if h.Value == nil {
+			w.RawStr(`,"value":null`)
+		} else {
+			text(`,"value":`, *h.Value)
+		}
+		if h.Verbatim {
+			w.RawStr(`,"verbatim":true`)
+		}
+		w.RawStr("},")
+	}
+	w.EndArray()
+}
+
+// escapeSeparators escapes U+2028 and U+2029 from a position on, because some languages split lines at them.
+func (w *Writer) escapeSeparators(start int) {
+	line := w.Buf[start:]
+	if bytes.Contains(line, []byte("\xe2\x80")) {
+		line = bytes.ReplaceAll(line, []byte("\u2028"), []byte(`\u2028`))
+		w.Buf = append(w.Buf[:start], bytes.ReplaceAll(line, []byte("\u2029"), []byte(`\u2029`))...)
+	}
+}
+
+// PrintedHeaders returns the headers of a record, which was decoded from the message, as the older form shows them.
+func PrintedHeaders(r *galgo.Record, m *galgo.Message) []PrintedHeader {
 	if !record.HaveText(r.Headers) {
 		others, _ := record.CutKey(m.UserHeaders)
-		p.Headers = storedHeaders(others)
-		return p
+		return storedHeaders(others)
 	}
+	all := make([]PrintedHeader, len(r.Headers))
 	for i := range r.Headers {
-		p.Headers = append(p.Headers, printedHeaderOf(&r.Headers[i]))
+		all[i] = printedHeaderOf(&r.Headers[i])
 	}
-	return p
-}
-
-func (p *Printed) setOrigin(t time.Time) {
-	p.Origin, p.OriginMicros = when.Unset, ""
-	if !t.IsZero() {
-		p.Origin = string(appendDate(nil, t))
-	}
-	if needsMicros(t) {
-		p.OriginMicros = string(appendMicros(nil, t))
-	}
-}
-
-// ExportedOf is PrintedOf for an export. It loses nothing, and is no longer than LengthMax.
-func ExportedOf(r *galgo.Record, m *galgo.Message) Printed {
-	p := PrintedOf(r, m)
-	if len(r.Value) > valueTextMax {
-		p.Payload = PrintedBytes{Base64: r.Value}
-	}
-	mistaken := func(h PrintedHeader) bool { return h.Key == undecodableName || h.KeyType != "" } // The text of a key that is no string may not give its bytes back.
-	if !haveText(r.Headers) || len(r.Key) > headerTextMax || slices.ContainsFunc(p.Headers, mistaken) {
-		p.Headers, p.Key, p.Tombstone, p.StoredHeaders = nil, nil, false, m.UserHeaders
-		p.setOrigin(record.TimeOf(m.Timestamp)) // Any other time of the record is in the stored headers.
-	}
-	if p.OriginMicros != "" {
-		p.Origin = ""
-	}
-	return p
-}
-
-func printedBytesOf(b []byte) PrintedBytes {
-	if utf8.Valid(b) {
-		return PrintedBytes{Text: string(b)}
-	}
-	return PrintedBytes{Base64: b}
+	return all
 }
 
 func printedHeaderOf(h *galgo.RecordHeader) PrintedHeader {

@@ -90,7 +90,7 @@ func (r *Reader) key() ([]byte, error) {
 	return key, err
 }
 
-// printedBytes reads a PrintedBytes.
+// printedBytes reads what Writer.printedBytes writes.
 func (r *Reader) printedBytes() ([]byte, error) {
 	const want = `want an object with either "text" or "base64"`
 	kind := r.d.Next()

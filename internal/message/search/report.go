@@ -14,8 +14,7 @@ type Report struct {
 	// the reports of several pages can be merged.
 	Missing []string `json:"missing,omitempty"`
 	Found   []string `json:"found,omitempty"`
-	// Undecided counts the messages that were left out because a condition failed on them. Reason is that of the first,
-	// or of the first that counts for HasFailed.
+	// Undecided counts the messages that were left out because a condition failed on them. Reason is that of the first.
 	Undecided uint64 `json:"undecided,omitempty"`
 	Reason    string `json:"reason,omitempty"`
 }
@@ -61,8 +60,8 @@ func (f *Filter) Undecided() uint64 {
 	return f.undecided
 }
 
-// HasFailed reports whether a message is undecided, except by malformed JSON under PATH=VALUE. Scripts rely on passing that.
-func (f *Filter) HasFailed() bool { return f != nil && f.failed }
+// HasFailed reports whether a message is undecided.
+func (f *Filter) HasFailed() bool { return f.Undecided() > 0 }
 
 // failure is why a condition is undecided. It stays in parts, because only the first of a search is put into words.
 type failure struct {
@@ -97,9 +96,9 @@ func (m *Matcher) blame(part fmt.Stringer) {
 	}
 }
 
-func (f *Filter) countUndecided(r *galgo.Record, why *failure, tolerated bool) {
-	if f.undecided++; f.undecided == 1 || !tolerated && !f.failed {
-		f.failed = !tolerated
+func (f *Filter) countUndecided(r *galgo.Record, why *failure) {
+	f.undecided++
+	if f.undecided == 1 {
 		f.reason = fmt.Sprintf("at offset %d of partition %d, %.200s %s", r.Offset, r.Partition, why.of, strings.Join(why.words[:], ""))
 	}
 }

@@ -47,7 +47,6 @@ type Filter struct {
 
 	sightings []*sighting
 	undecided uint64
-	failed    bool
 	reason    string
 }
 
@@ -152,7 +151,6 @@ type evaluation struct {
 	hasName      bool    // see shorthand.condition
 	inBrokenList bool    // a walk has ended in a list, whose other elements might have matched
 	failure      failure
-	tolerated    bool // see Filter.HasFailed
 	stepsLeft    int64
 	resultsMax   int
 }
@@ -177,7 +175,7 @@ func (m *Matcher) Selects(f *Filter, r *galgo.Record, decoded Decoded) bool {
 		v = min(v, f.conditions[i](m))
 	}
 	if v == undecided {
-		f.countUndecided(r, &m.failure, m.tolerated)
+		f.countUndecided(r, &m.failure)
 	}
 	m.evaluation = evaluation{} // An idle matcher must not keep the buffer of a read alive.
 	m.walker.ResetBytes(nil)

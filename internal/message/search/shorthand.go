@@ -108,7 +108,6 @@ func (s *shorthand) condition(find func(*Matcher, reading) verdict) condition {
 		}
 		if v == undecided {
 			m.blame(s)
-			m.tolerated = m.tolerated || !s.negated && s.readings[0].accepted == equal && m.stepsLeft >= 0
 		}
 		return v
 	}
