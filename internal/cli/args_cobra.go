@@ -34,11 +34,8 @@ type command struct {
 	// legacyShorthands maps the shorthand of a global flag to the command's own flag that uses it
 	// instead; see legacyShorthand.
 	legacyShorthands map[string]string
-	// meansOutput reports whether -o with this value means --output, in a command that has its own
-	// legacy -o.
-	meansOutput func(value string) bool
-	run         func(ctx context.Context, e *env, args []string) error
-	subs        []*command
+	run              func(ctx context.Context, e *env, args []string) error
+	subs             []*command
 }
 
 // withFlags adds flags to those that a command has.
@@ -152,18 +149,20 @@ func buildWithOwnFlags(c *command, path string, e *env, wanted func(name string)
 	return cc
 }
 
-func runCommand(e *env, c *command, cc *cobra.Command, args []string) error {
+func runCommand(e *env, c *command, cc *cobra.Command, args []string) (err error) {
 	l := newCommandLine(e, c, cc.Flags(), args)
+	defer func() { err = l.explainPasswordLetter(pathOf(cc), err) }()
 	if err := l.obeyForeignFlags(pathOf(cc)); err != nil {
 		return err
 	}
-	if err := cmp.Or(explainArguments(cc, l.args, c.acceptedArgs().check(cc.UseLine(), len(l.args))), l.checkRepeats(), e.globals.check()); err != nil {
+	err = cmp.Or(l.checkSharedLetters(pathOf(cc)), explainArguments(cc, l.args, c.acceptedArgs().check(cc.UseLine(), len(l.args))), l.checkRepeats(), e.globals.check())
+	if err != nil {
 		return err
 	}
 	if err := e.resolvePaths(c, cc.Flags()); err != nil {
 		return err
 	}
-	args, err := e.splitTopicArgument(cc.Context(), c, l.args)
+	args, err = e.splitTopicArgument(cc.Context(), c, l.args)
 	if err != nil {
 		return err
 	}
@@ -202,7 +201,7 @@ func addGlobalFlags(fs *flagSet, e *env, c *command) {
 			return
 		}
 		if name, old := c.legacyShorthands[f.Shorthand]; old {
-			fs.AddFlag(keepLegacyShorthand(e, c, fs.Lookup(name), f))
+			fs.AddFlag(keepLegacyShorthand(e, fs.Lookup(name), f))
 		}
 		f.Annotations = map[string][]string{globalMark: nil}
 		fs.AddFlag(f)

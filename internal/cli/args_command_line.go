@@ -28,7 +28,7 @@ func newCommandLine(e *env, c *command, flags *flagSet, args []string) *commandL
 	again.AddFlagSet(flags)
 	_ = again.ParseAll(e.words, func(f *pflag.Flag, value string) error { // The first reading has reported what is wrong.
 		if old, ok := f.Value.(*legacyShorthand); ok {
-			f = old.flagFor(value)
+			f = old.own
 		}
 		l.given = append(l.given, givenFlag{f.Name, value})
 		return nil
@@ -43,6 +43,11 @@ func (l *commandLine) values(flag string) (all []string) {
 		}
 	}
 	return all
+}
+
+// usesLetter reports whether a flag was given by its shorthand, after the name of the command.
+func (l *commandLine) usesLetter(flag string) bool {
+	return slices.ContainsFunc(l.values(flag), func(value string) bool { return !l.isSpelledOut(flag, value) })
 }
 
 // isSpelledOut reports whether a value was given with the long name of a flag.

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"galgo/internal/api/topicname"
 	"galgo/internal/api/when"
 )
 
@@ -119,51 +118,6 @@ func (l *commandLine) obeyForeignFlags(path string) error {
 	if len(topics) > 0 {
 		l.args, l.e.namedByFlag = slices.Insert(l.args, min(topicPosition(l.command, path), len(l.args)), topics...), true
 	}
-	return l.obeySharedLetters(path)
-}
-
-// topicAfterTokenFlagMax is shorter than any token, so that no error shows one as the name of a missing topic.
-const topicAfterTokenFlagMax = 60
-
-// obeySharedLetters reads -t, -p and -o as other tools do, if their value cannot be a token, a password or a format.
-// The global flag keeps any other value that it was given, also before the name of the command.
-func (l *commandLine) obeySharedLetters(path string) error {
-	partitionFlag := map[string]string{"consume": "partition", "produce": "partition", "topic trim": "partition", "topic create": "partitions"}[path]
-	if partitionFlag == "" {
-		return nil
-	}
-	g := &l.e.globals
-	before, _, _ := parseGlobals(l.e.leading) // They have been read once.
-	g.token, g.password, g.output = before.token, before.password, before.output
-	hasCount := path == "topic create" && (len(l.args) > 1 || l.flags.Changed(partitionFlag))
-	hasPassword := g.password != "" || slices.ContainsFunc(l.values("password"), func(v string) bool { return !smallNumbers.MatchString(v) })
-	for _, given := range slices.Clone(l.given) {
-		var err error
-		switch v, isLetter := given.value, !l.isSpelledOut(given.name, given.value); {
-		case given.name == "token" && isLetter && (path == "consume" || path == "produce") && len(l.args) == 0 && len(v) <= topicAfterTokenFlagMax && topicname.IsLegal(v):
-			l.args = []string{v}
-		case given.name == "token":
-			g.token = v
-		case given.name == "password" && isLetter && !hasCount && smallNumbers.MatchString(v) && (hasPassword || !l.mayBePassword(v)):
-			err = l.set(partitionFlag, v)
-		case given.name == "password" && isLetter && v == "-1" && path != "topic trim": // the default in kcat and rpk
-		case given.name == "password" && isLetter && path == "topic trim" && (g.username == "" || g.password != "" || strings.Trim(v, "0123456789,- ") == ""):
-			// As an unused password, it would leave all partitions selected.
-			err = usagef("-p: want partitions such as 0,1; otherwise write --partition or --password")
-		case given.name == "password":
-			g.password = v
-		case given.name != "output":
-		case !isOutputFormat(v) && isLetter && path == "topic trim":
-			err = l.set("offset", v)
-		case isOutputFormat(v) || path != "consume":
-			g.output = v
-		case setOffsets(l, v) != nil:
-			err = usagef("--output %s: want table, words or json; or a place, as for --from", v)
-		}
-		if err != nil {
-			return err
-		}
-	}
 	return nil
 }
 
@@ -175,7 +129,7 @@ func setGroup(l *commandLine, name string) error {
 	return lastArgument.obey(l, name)
 }
 
-// stopAtEnd is kcat's -e. An end that -o or --to gives goes first.
+// stopAtEnd is kcat's -e. An end that --to gives goes first.
 func stopAtEnd(l *commandLine, _ string) error {
 	if l.flags.Changed("to") {
 		return nil
@@ -196,53 +150,6 @@ func setInclude(l *commandLine, expression string) error {
 func setForeignFormat(l *commandLine, format string) error {
 	return l.set("format", strings.NewReplacer("%%", "%%", "%d", "%T").Replace(format))
 }
-
-var smallNumbers = regexp.MustCompile(`^\d{1,3}(,\d{1,3})*$`)
-
-func (l *commandLine) mayBePassword(value string) bool {
-	const passwordMin = 3
-	return l.e.globals.username != "" && len(value) >= passwordMin
-}
-
-// setOffsets reads rpk's FROM, FROM:TO and @TIME:TIME, and kcat's s@TIME and e@TIME.
-func setOffsets(l *commandLine, text string) error {
-	side, rest, isTime := strings.Cut(text, "@")
-	if !isTime {
-		rest = text
-	}
-	from, to, _ := strings.Cut(rest, ":")
-	if strings.Count(rest, ":") > 1 || strings.Contains(from, " ") { // The colons are those of a time of day.
-		from, to = strings.TrimSuffix(rest, ":end"), ""
-		if from != rest {
-			to = "end"
-		}
-	}
-	switch {
-	case isTime && side == "e":
-		from, to = "", from
-	case isTime && to != "" && to != "end" && !isUnixTime(to): // For rpk, a duration there counts from the start.
-		return usagef("--offset %s: give the two times as --from and --to", text)
-	}
-	for _, place := range []givenFlag{{"from", from}, {"to", to}} {
-		if place.value == "" {
-			continue
-		}
-		if isTime && isUnixTime(place.value) {
-			place.value = "time:" + place.value
-		} else if isTime {
-			place.value = inUTC(place.value)
-		}
-		if _, err := new(consumeFlags).place("-o", place.value); err != nil {
-			return err
-		}
-		if err := l.set(place.name, place.value); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-var isUnixTime = regexp.MustCompile(`^\d+$`).MatchString
 
 // inUTC adds the zone that rpk and Kafka's scripts assume for a date or a time without one.
 func inUTC(text string) string {

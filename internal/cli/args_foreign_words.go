@@ -115,11 +115,3 @@ func aliasFlags(fs *flagSet, aliases map[string]string) {
 		return pflag.NormalizedName(orElse(aliases[name], name))
 	})
 }
-
-// refuseNumberAsPassword catches -p 3, which other tools read as a partition or their number.
-func (g *globals) refuseNumberAsPassword(meant string) error {
-	if g.username == "" && g.password != "" && len(g.password) <= 3 && strings.Trim(g.password, "0123456789,") == "" {
-		return usagef("-p is --password: write %s; or give --username too, if that is the password", meant)
-	}
-	return nil
-}

@@ -28,7 +28,7 @@ func TestWordsOfOtherToolsAreObeyed(t *testing.T) {
 	t.Parallel()
 	environ := startNode(t)
 	for _, step := range []struct{ line, stdin, prints string }{
-		{"topic create s.a -p 2 -r 1 -c compaction=true -o json", "", `*"partitions_count":2`},
+		{"topic create s.a --partitions 2 -r 1 -c compaction=true -o json", "", `*"partitions_count":2`},
 		{"topic --create --topic plain --partitions 1", "", "*plain"},
 		{"topic add-partitions s.a --num 2", "", ""},
 		{"topic --alter --topic s.a --partitions 5", "", ""},
@@ -36,13 +36,12 @@ func TestWordsOfOtherToolsAreObeyed(t *testing.T) {
 		{"topic describe s.a -o words", "", "*End Offset"},
 		{"topic describe s.a", "", "*key_hash"},
 		{"topic ls -o words", "", "*yes\n"},
-		{"topic produce s.a -k ada -p 4", "1\n", ""},
-		{`produce -t s.a -p 4 -f %k=%v\n`, "bob=2\n", ""},
-		{"produce --topic s.a -p 4 --property parse.key=true --property key.separator=:", "eve:3\n", ""},
-		{"topic consume s.a -o :end -f %p%k", "", "4ada4bob4eve"},
-		{"consume -t s.a -p 3 -p 4 -o -2 -e -K % -D ;", "", "bob%2;eve%3;"},
-		{"consume s.a -p 4 -o 1:2", "", "2\n"},
-		{"consume s.a -o @2020-01-01:end --key eve -J", "", `*"offset":2`},
+		{"topic produce s.a -k ada --partition 4", "1\n", ""},
+		{`produce s.a --partition 4 -f %k=%v\n`, "bob=2\n", ""},
+		{"produce --topic s.a --partition 4 --property parse.key=true --property key.separator=:", "eve:3\n", ""},
+		{"topic consume s.a -e -f %p%k", "", "4ada4bob4eve"},
+		{"consume s.a --partition 3 --partition 4 --from -2 -e -K % -D ;", "", "bob%2;eve%3;"},
+		{"consume s.a --from 2020-01-01 -e --key eve -J", "", `*"offset":2`},
 		{"consume --topic s.a --from-beginning -c 1 --property print.key=true --property print.offset=true", "", "Offset:0\tada\t1\n"},
 		{"consume s.a -g g -n 2", "", "1\n2\n"},
 		{"group --reset-offsets --group g --topic s.a --to-earliest", "", "*"},
@@ -52,15 +51,15 @@ func TestWordsOfOtherToolsAreObeyed(t *testing.T) {
 		{"security user create svc secret-1", "", "*"},
 		{"user grant svc -g read_servers -s s#a:poll_messages", "", ""},
 		{"-u svc -p secret-1 consume s.a -n 1", "", "1\n"},
-		{"-u svc -p secret-1 -o json consume s.a -p 4 -o 1 -e", "", `*"offset":1`},
-		{"consume s.a -u svc -p secret-1 -p 4 -e -o :2 -K : -f %k", "", "adabob"},
+		{"-u svc -p secret-1 -o json consume s.a --partition 4 --from 1 -e", "", `*"offset":1`},
+		{"consume s.a -u svc -p secret-1 --partition 4 -e --to 2 -K : -f %k", "", "adabob"},
 		{"group --reset-offsets --group g --topic s.a --to-earliest", "", "*"},
 		{"consume s.a -g g -n 1", "", "2\n"},
 		{"produce plain x -z zstd -H a:1 -H at:https://h/?q=1 -H n:uint32:7", "", ""},
 		{"consume plain -e -f %h", "", "a=1,at=https://h/?q=1,n=7"},
 		{"consume s.* s.a -e", "", "1\n2\n3\n"},
 		{"group seek g --topic s.a:3,4 --to end -o json", "", `*[{"partition_id":3`},
-		{"consume -r lai -p -1 -e", "", "x\n"},
+		{"consume -r lai -e", "", "x\n"},
 		{"consume --include pl.*|s -e", "", "x\n"},
 		{"cluster info -o json", "", "*{"},
 	} {
@@ -72,9 +71,9 @@ func TestWordsOfOtherToolsAreObeyed(t *testing.T) {
 	wantExit(t, environ, "topic update s.a --partitions 4", ExitUsage, "the topic has 5")
 	wantExit(t, environ, "consume s.a --property print.keys=true", ExitUsage, "--format")
 	wantExit(t, environ, "topic purge --topic s a", ExitUsage, "beside --topic")
-	wantExit(t, environ, "consume s.a -p 100", ExitNotFound, "no partition 100")
+	wantExit(t, environ, "consume s.a --partition 100", ExitNotFound, "no partition 100")
 	wantExit(t, environ, "consume other.* -e", ExitNotFound, "no topic matches")
-	wantExit(t, environ, "-t wrong consume -t s.a -e", ExitDenied, "")
+	wantExit(t, environ, "-t wrong consume s.a -e", ExitDenied, "")
 	wantExit(t, environ, "group --delete --group s.a --group g", ExitUsage, "given twice")
 	for _, line := range []string{"consume --token hush", "consume s.a --property basic.auth.user.info=u:hush", "consume s.a -Xsasl.password=hush"} {
 		if r := run(strings.Fields(line), environ, ""); r.status == 0 || strings.Contains(r.stderr, "hush") {
@@ -87,9 +86,9 @@ func TestFlagThatNamesDataIsNotOverridden(t *testing.T) {
 	t.Parallel()
 	environ := startNode(t)
 	for _, line := range []string{
-		"produce s.a --file a --file b", "produce s.a -k a --key b", "produce s.a -p 1 -p 2", "consume s.a -g a --group b", "consume s.a --from 1 --from 2",
+		"produce s.a --file a --file b", "produce s.a -k a --key b", "produce s.a --partition 1 --partition 2", "consume s.a -g a --group b", "consume s.a --from 1 --from 2",
 		"topic purge --topic s.a --topic s.b", "restore --topic s.a --topic s.b", "group lag --group a --group b", "audit --user a --user b", "token list --user a --user b",
-		"message poll s a 0 -o 1 --offset 2", "topic create s.a --retention 1d --set message_expiry=2d",
+		"message poll s a 0 --offset 1 --offset 2", "topic create s.a --retention 1d --set message_expiry=2d",
 	} {
 		wantExit(t, environ, line, ExitUsage, "is given twice")
 	}
@@ -117,7 +116,7 @@ func TestADoubtfulSelectionChangesNothing(t *testing.T) {
 	environ := startNode(t)
 	must(t, environ, "topic create s.a --partitions 2 --compact")
 	for line, says := range map[string]string{
-		"topic trim s.a -p 0-1 -o end":       "want partitions",
+		"topic trim s.a -p 0 --offset end":   "write --partition",
 		"topic delete s a b --if-exists":     "is a stream",
 		"topic delete s.* --if-exists":       "no patterns",
 		"group seek g --to end --partition=": "is empty",

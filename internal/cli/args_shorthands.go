@@ -13,17 +13,12 @@ type legacyShorthand struct {
 	e           *env
 	own, global *pflag.Flag
 	letter      string
-	// meansGlobal reports whether a value can only be meant for the global flag; it may be nil.
-	meansGlobal func(value string) bool
 }
 
 // keepLegacyShorthand moves the shorthand that two flags share to a third, hidden flag, which can
 // detect that the shorthand was used instead of a long name.
-func keepLegacyShorthand(e *env, c *command, own, global *pflag.Flag) *pflag.Flag {
+func keepLegacyShorthand(e *env, own, global *pflag.Flag) *pflag.Flag {
 	l := &legacyShorthand{e: e, own: own, global: global, letter: global.Shorthand}
-	if global.Name == "output" {
-		l.meansGlobal = c.meansOutput
-	}
 	global.Shorthand = ""
 	own.Usage += fmt.Sprintf("; also -%s, which is --%s elsewhere", l.letter, global.Name)
 	return &pflag.Flag{Name: l.letter, Shorthand: l.letter, Value: l, NoOptDefVal: own.NoOptDefVal, Hidden: true}
@@ -32,17 +27,7 @@ func keepLegacyShorthand(e *env, c *command, own, global *pflag.Flag) *pflag.Fla
 func (l *legacyShorthand) String() string { return l.own.Value.String() }
 func (l *legacyShorthand) Type() string   { return l.own.Value.Type() }
 
-func (l *legacyShorthand) flagFor(value string) *pflag.Flag {
-	if l.meansGlobal != nil && l.meansGlobal(value) {
-		return l.global
-	}
-	return l.own
-}
-
 func (l *legacyShorthand) Set(value string) error {
-	if l.flagFor(value) == l.global {
-		return l.global.Value.Set(value)
-	}
 	note := fmt.Sprintf("In this command -%s is --%s; if you mean --%s, write that.", l.letter, l.own.Name, l.global.Name)
 	if !slices.Contains(l.e.shorthandNotes, note) {
 		l.e.shorthandNotes = append(l.e.shorthandNotes, note)

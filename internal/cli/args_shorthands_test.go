@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -14,7 +12,7 @@ import (
 // releasedShorthands are the released uses of a letter for another flag than elsewhere. Do not add to them: give a new
 // flag a free letter, or none.
 var releasedShorthands = []string{
-	"message poll -o", "message poll -a", "message send -p", "snapshot -o", "user create -u",
+	"message poll -a", "message send -p", "user create -u",
 	"message poll -c", "ping -c", "snapshot -c", "message poll -f", "message poll -g",
 	"message poll -m", "message send -m", "topic create -m", "topic update -m",
 	"message poll -n", "tail -n", "message poll -s", "snapshot -s",
@@ -52,23 +50,14 @@ func TestLegacyShorthandsNameTheOtherFlag(t *testing.T) {
 	if r := must(t, environ, "message send orders events -p0 a b"); r.stderr != "" {
 		t.Errorf("a script that works is told %q", r.stderr)
 	}
-	if r := must(t, environ, "message poll orders events 0 -sa -o 1 -o json"); !strings.HasPrefix(r.stdout, `{"partition_id":0,"offset":1,`) {
-		t.Errorf("-o 1 -o json prints %s", r.stdout)
+	if r := must(t, environ, "message poll orders events 0 -sa --offset 1 -o json"); !strings.HasPrefix(r.stdout, `{"partition_id":0,"offset":1,`) {
+		t.Errorf("it prints %s", r.stdout)
 	}
 	must(t, environ, "offset get 1 orders events 0")
 	wantExit(t, environ, "message poll orders events 0 -f -a "+closedPort(t), ExitUsage, "-a is --auto-commit", "--tcp-server-address")
-	wantExit(t, environ, "message poll orders events 0 -o yaml", ExitUsage, "-o is --offset", "--output")
 	wantExit(t, environ, "user create ann secret -u iggy", ExitUsage, "-u is --user-status", "--username")
 	if r := run(strings.Fields("message send orders events -p secret a"), environ, ""); !strings.Contains(r.stderr, "--password") || strings.Contains(r.stderr, "secret") {
 		t.Errorf("a password behind -p: %s", r.stderr)
-	}
-	t.Chdir(t.TempDir())
-	if r := must(t, environ, "snapshot -s test -o json"); !strings.HasPrefix(r.stdout, "{") {
-		t.Errorf("snapshot -o json prints %s", r.stdout)
-	}
-	noError(t, os.Mkdir("json", 0o700))
-	if r := must(t, environ, "snapshot -s test -o json"); !strings.Contains(r.stdout, filepath.Join("json", "snapshot_")) {
-		t.Errorf("with a directory of that name it prints %s", r.stdout)
 	}
 }
 

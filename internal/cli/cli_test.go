@@ -174,7 +174,7 @@ func TestCommands(t *testing.T) {
 		"partition create orders events 2", "partition delete orders events 1", "partition list orders events", "partition list orders events -o json", "segment delete orders events 0 1",
 		"message send orders events hello world", "message send orders events -p 1 -H n:uint32:7 hello", "message send orders events --message-key k hello -o json",
 		"message poll orders events 1 --first -m 10", "message poll orders events 1 --offset 10 -m 10 -s", "message poll orders events 1 -n -a -m 2 -c worker --output json",
-		"message poll orders events --group workers -m 100 -a", "message poll orders events 0 -g 3 -o 4",
+		"message poll orders events --group workers -m 100 -a", "message poll orders events 0 -g 3 --offset 4",
 		"group create orders events workers", "group list orders events", "group list orders events -o json", "group get orders events workers",
 		"group get orders events 3 -o json", "group delete orders events workers",
 		"offset get 1 orders events 1", "offset get worker orders events 1 -k consumer -o json", "offset set 1 orders events 1 4", "offset rm 1 orders events 1",
@@ -377,7 +377,7 @@ func TestCredentials(t *testing.T) {
 
 func TestGlobalFlagsBeforeTheCommand(t *testing.T) {
 	_, environ := start(t)
-	r := run([]string{"-u", "iggy", "-p", "iggy", "-o", "json", "message", "poll", "orders", "events", "1", "-o", "10"}, environ, "")
+	r := run([]string{"-u", "iggy", "-p", "iggy", "-o", "json", "message", "poll", "orders", "events", "1", "--offset", "10"}, environ, "")
 	if r.status != 0 || !strings.HasPrefix(r.stdout, `{"partition_id":1,"offset":10`) {
 		t.Fatalf("exit %d, %q, %q, want JSON from offset 10", r.status, r.stdout, r.stderr)
 	}

@@ -28,12 +28,7 @@ func snapshotCommand() *command {
 		long: `Save diagnostics for troubleshooting: a listing of the data directory, process names,
 resource usage, the end of the log, and the configuration. Passwords and keys are
 omitted. It needs manage_servers. The file name has a timestamp.`,
-		example:          "  galgo snapshot -s server_logs,server_config",
-		legacyShorthands: map[string]string{"o": "out-dir"},
-		meansOutput: func(value string) bool {
-			info, err := os.Stat(value)
-			return isOutputFormat(value) && (err != nil || !info.IsDir())
-		},
+		example: "  galgo snapshot -s server_logs,server_config",
 		flags: func(fs *flagSet) {
 			fs.StringVarP(&method, "compression", "c", "deflated", "stored or deflated")
 			fs.StringSliceVarP(&sections, "snapshot-types", "s", []string{"all"}, "filesystem_overview, process_list, resource_usage, test, server_logs, server_config; or all")

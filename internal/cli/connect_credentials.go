@@ -73,6 +73,8 @@ func (e *env) credentials() (credentials, error) {
 	switch none := c == (credentials{}); {
 	case err != nil || t.unprotected != nil:
 		return credentials{}, cmp.Or(err, t.unprotected)
+	case c.token != "" && e.globals.password != "":
+		return credentials{}, errUnusedPassword
 	case c.token != "" || c.username != "" && c.password != "":
 		return c, nil
 	case none && t.tls.CertFile != "":
@@ -80,7 +82,7 @@ func (e *env) credentials() (credentials, error) {
 	case none && areLoopback(t.address) && !t.withholdsVariables():
 		return defaultCredentials, nil
 	case c.username == "":
-		return credentials{}, t.explainWithheld(usagef("no user name: give --username, or set GALGO_USERNAME"))
+		return credentials{}, t.explainWithheld(errNoUser)
 	}
 	password, err := e.promptPassword(c.username)
 	if err != nil {

@@ -36,7 +36,7 @@ func TestConfigsMeanWhatTheyMeanToKafkaClients(t *testing.T) {
 		wantExit(t, r.environ, "topic create n.t "+flags, ExitError, says)
 	}
 	wantExit(t, r.environ, "stream get n", ExitNotFound, "")
-	wantExit(t, r.environ, "topic create n.t -p 2 -r 1 --add-config cleanup.policy=[compact,delete],retention.ms=5000 -c max.message.bytes=900", ExitOK, "is created")
+	wantExit(t, r.environ, "topic create n.t --partitions 2 -r 1 --add-config cleanup.policy=[compact,delete],retention.ms=5000 -c max.message.bytes=900", ExitOK, "is created")
 	wantSame()
 	wantExit(t, r.environ, "topic create n.t -r 1", ExitExists, "")
 	wantExit(t, r.environ, "topic create n.old --replication-factor 3", ExitError, "galgo dev")
@@ -56,14 +56,14 @@ func TestConfigsMeanWhatTheyMeanToKafkaClients(t *testing.T) {
 
 func TestTrimDeletesOnlyThePrefix(t *testing.T) {
 	r := newToolsRig(t, 2)
-	must(t, r.environ, "produce s.t -p 0 old")
+	must(t, r.environ, "produce s.t --partition 0 old")
 	must(t, r.environ, "topic purge s.t") // Kafka's offsets now differ from galgo's.
-	must(t, r.environ, "produce s.t -p 0 a b c d")
+	must(t, r.environ, "produce s.t --partition 0 a b c d")
 	wantExit(t, r.environ, "topic trim s.t --offset 2", ExitError, "nothing is deleted")
 	wantExit(t, r.environ, "topic trim s.t --offset end --partition=", ExitUsage, "is empty")
 	wantOutput(t, r.environ, "topic trim s.t --offset end --dry-run", "s.t 0 4 4")
-	must(t, r.environ, "topic trim s.t -o @1622505600")
-	wantOutput(t, r.environ, "topic trim-prefix s.t -o 1 -p 0 --no-confirm", "s.t 0 1 1")
+	must(t, r.environ, "topic trim s.t --offset @1622505600")
+	wantOutput(t, r.environ, "topic trim-prefix s.t --offset 1 --partition 0 --no-confirm", "s.t 0 1 1")
 	r.wantValues("", "b c d")
 	wantOutput(t, r.environ, "topic trim -f "+fileWithText(t, "trim.txt", "s.t 0 3\r\n"), "s.t 0 3 2")
 	r.wantValues("", "d")
@@ -71,7 +71,7 @@ func TestTrimDeletesOnlyThePrefix(t *testing.T) {
 	r.wantValues("", "")
 	wantOutput(t, r.environ, "audit", "DeleteRecords")
 	must(t, r.environ, "topic create s.c --compact")
-	wantExit(t, r.environ, "topic trim s.c -o end", ExitError, "cleanup.policy")
+	wantExit(t, r.environ, "topic trim s.c --offset end", ExitError, "cleanup.policy")
 }
 
 func TestAGroupStartsWhereItWasSoughtBefore(t *testing.T) {

@@ -67,7 +67,7 @@ func (f *consumeFlags) run(ctx context.Context, e *env, topics []string) error {
 	cfg, err := f.readerConfig(topics)
 	out, badFormat := newRecordPrinter(ctx, e, f.format)
 	newReading, badFlag := f.readingInto(e, out)
-	err = cmp.Or(e.globals.refuseNumberAsPassword("--partition"), err, badFormat, badFlag)
+	err = cmp.Or(err, badFormat, badFlag)
 	if err != nil {
 		return err
 	}

@@ -38,8 +38,7 @@ only without --group.`,
 		example:          "  galgo message poll shop.orders 0 --first -m 10\n  galgo message poll shop.orders 0 --next --auto-commit -c worker\n  galgo message poll shop.orders --group workers -m 100 --auto-commit",
 		args:             between(2, 3),
 		connects:         true,
-		legacyShorthands: map[string]string{"o": "offset", "a": "auto-commit"},
-		meansOutput:      isOutputFormat,
+		legacyShorthands: map[string]string{"a": "auto-commit"},
 		flags: func(fs *flagSet) {
 			fs.StringVar(&f.offset, "offset", "", "from this offset on")
 			fs.BoolVarP(&f.first, "first", "f", false, "from the first message on")

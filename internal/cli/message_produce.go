@@ -74,7 +74,7 @@ func (f *produceFlags) run(ctx context.Context, e *env, args []string) error {
 		}
 		values = []string{""} // The key itself could be taken for a file, or for stdin.
 	}
-	if err := cmp.Or(checkPartitionFlag("--partition", f.partition), e.globals.refuseNumberAsPassword("--partition"), f.keys.check(), f.input.choose(values, f.keys.field != "")); err != nil {
+	if err := cmp.Or(checkPartitionFlag("--partition", f.partition), f.keys.check(), f.input.choose(values, f.keys.field != "")); err != nil {
 		return err
 	}
 	for i, text := range f.headers {

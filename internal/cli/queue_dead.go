@@ -84,7 +84,8 @@ func queueRetryCommand() *command {
 		long:    "Make dead letters ready again, with all their attempts. No other reader of the topic\ngets them again.",
 		example: "  galgo queue retry shop.orders mail 0:17 2:5\n  galgo queue retry shop.orders mail --all",
 		run: func(ctx context.Context, e *env, args []string) error {
-			if err := cmp.Or(e.globals.refuseNumberAsPassword("PARTITION:OFFSET"), choice.parse(args[2:])); err != nil {
+			err := choice.parse(args[2:])
+			if err != nil {
 				return err
 			}
 			return onQueue(ctx, e, args[0], args[1], func(ctx context.Context, q queueRef) error {
@@ -124,7 +125,8 @@ func queueDiscardCommand() *command {
 	return withFlags(destructive(&command{
 		use: "discard TOPIC QUEUE [PARTITION:OFFSET...]", short: "Give up dead letters; their messages stay in the topic", args: atLeast(2),
 	}, func(ctx context.Context, e *env, yes bool, args []string) error {
-		if err := cmp.Or(e.globals.refuseNumberAsPassword("PARTITION:OFFSET"), choice.parse(args[2:])); err != nil {
+		err := choice.parse(args[2:])
+		if err != nil {
 			return err
 		}
 		return onQueue(ctx, e, args[0], args[1], func(limited context.Context, q queueRef) error {

@@ -49,7 +49,7 @@ func queueJobsCommand() *command {
 			if state = strings.ToLower(strings.TrimSpace(state)); len(places) > 0 && (state != "" || f.count > 0) {
 				err = usagef("give either messages as PARTITION:OFFSET, or --state and --count")
 			}
-			if err := cmp.Or(e.globals.refuseNumberAsPassword("PARTITION:OFFSET"), err); err != nil {
+			if err != nil {
 				return err
 			}
 			return f.onQueue(ctx, e, args, func(p *jobPrinter) error {
@@ -104,7 +104,7 @@ type jobChange struct {
 
 func (c jobChange) run(ctx context.Context, e *env, args []string) error {
 	places, err := parsePlaces("message", args[2:])
-	if err := cmp.Or(e.globals.refuseNumberAsPassword("PARTITION:OFFSET"), err); err != nil {
+	if err != nil {
 		return err
 	}
 	return onQueue(ctx, e, args[0], args[1], func(ctx context.Context, q queueRef) error {

@@ -53,7 +53,8 @@ Without a terminal, a seek that skips unfinished messages needs --yes.`,
 func (f *queueSeekFlags) run(ctx context.Context, e *env, yes bool, args []string) error {
 	to, err := queuePlace("--to", f.to, f.clock)
 	partitions, badPartition := parsePartitionList(f.partitions)
-	if err := cmp.Or(e.globals.refuseNumberAsPassword("--partition"), err, badPartition); err != nil {
+	err = cmp.Or(err, badPartition)
+	if err != nil {
 		return err
 	}
 	return onQueue(ctx, e, args[0], args[1], func(limited context.Context, q queueRef) error {

@@ -136,7 +136,7 @@ func (f *topicCreation) run(ctx context.Context, e *env, args []string) (err err
 		}
 		args = append([]string{stream, topic}, args[1:]...)
 	}
-	spec, err := f.spec(&e.globals, args[1], args[2:])
+	spec, err := f.spec(args[1], args[2:])
 	if err != nil {
 		return err
 	}
@@ -178,15 +178,10 @@ func (f *topicCreation) hasFullName(args []string) bool {
 }
 
 // spec describes the topic. words is [PARTITIONS] [COMPRESSION] [EXPIRY...].
-func (f *topicCreation) spec(g *globals, name string, words []string) (spec client.TopicSpec, err error) {
+func (f *topicCreation) spec(name string, words []string) (spec client.TopicSpec, err error) {
 	partitions := f.partitions
 	if partitions == "" && len(words) > 0 && (isID(words[0]) || !beginsExpiry(words[0])) {
 		partitions, words = words[0], words[1:]
-	}
-	if partitions == "" {
-		if err := g.refuseNumberAsPassword("--partitions"); err != nil {
-			return spec, err
-		}
 	}
 	count, err := parseUint32("PARTITIONS", orElse(partitions, "1"))
 	if err != nil {

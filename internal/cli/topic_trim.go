@@ -65,7 +65,7 @@ type trimStep struct {
 
 func (f *trimFlags) run(ctx context.Context, e *env, yes bool, args []string) error {
 	targets, err := f.targets(args)
-	if err := cmp.Or(err, e.globals.refuseNumberAsPassword("--partition")); err != nil {
+	if err != nil {
 		return err
 	}
 	return e.with(ctx, func(limited context.Context, c *client.Client) error {

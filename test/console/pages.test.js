@@ -46,7 +46,7 @@ test('the keyboard alone leads to a message and back, and the theme is remembere
   const second = await tab.page.locator('[data-row]').nth(1).textContent();
   await tab.sees(`offset ${second.slice(2)}`, tab.detail);
   await press('Tab', 'Enter');
-  await tab.sees('galgo message poll shop carts', tab.dialog);
+  await tab.sees('galgo consume shop.carts', tab.dialog);
   await press('Escape');
   await tab.sees(/^Command$/, focused);
   await press('Escape');

@@ -96,7 +96,7 @@ export function seek(group, topic, body) {
 }
 
 export function getMessage(topic, partition, offset) {
-  const command = galgo('message poll', [...topicArgs(topic), partition], { offset, 'show-headers': true });
+  const command = consume(topic, { partition }, { from: `offset:${offset}`, to: 'end', count: 1, output: 'json' });
   return { path: [...topicPath(topic), 'partitions', partition, 'messages', offset], command };
 }
 
@@ -136,16 +136,17 @@ export function headerFlags(message) {
   return headers.map((h) => `${h.key}:${h.type}:${h.value}`);
 }
 
-function sendCommand(topic, message) {
+function sendCommand(topic, message, raw) {
   const { text, base64, tombstone, key, partition } = message;
-  const flags = { 'message-key': key, 'partition-id': partition, headers: headerFlags(message) };
+  const flags = { key, partition, headers: headerFlags(message), raw };
   if (!flags.headers) return undefined;
-  if (tombstone) return galgo('message send', topicArgs(topic), { ...flags, tombstone, force: !topic.retention.compaction });
-  if (text !== undefined && !text.includes('\0')) return galgo('message send', [...topicArgs(topic), text], flags);
-  const command = galgo('message send', topicArgs(topic), { ...flags, 'input-file': '/dev/stdin' });
+  if (tombstone) return galgo('produce', [topic.full_name], { ...flags, tombstone, force: !topic.retention.compaction });
+  if (text !== undefined && text !== '-' && !text.includes('\0')) return galgo('produce', [topic.full_name, text], flags);
+  const command = galgo('produce', [topic.full_name], { ...flags, format: 'whole' });
   return `echo ${quote(base64 ?? toBase64(fromText(text)))} | base64 -d | ${command}`;
 }
 
-export const sendMessage = (topic, message) => post([...topicPath(topic), 'messages'], { messages: [message] }, sendCommand(topic, message));
+export const sendMessage = (topic, message, raw) =>
+  post([...topicPath(topic), 'messages'], { messages: [message] }, sendCommand(topic, message, raw));
 
 export const withQuery = (action, query) => ({ ...action, query: { ...action.query, ...query } });

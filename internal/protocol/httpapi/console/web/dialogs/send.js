@@ -110,7 +110,8 @@ export function SendMessage({ topic, original }) {
     const message = withStoredParts(typed, original, first.decoded, stays);
     const type = encodesValue ? draft.type.trim() : '';
     if (encodes) return sendBySchema(target, message, { format: encodesValue ? encoding : 'lines', type, keyId });
-    return withQuery(sendMessage(target, message), { encode: ignoresSchema || stays.value || stays.key ? 'false' : undefined });
+    const raw = Boolean(ignoresSchema || stays.value || stays.key);
+    return withQuery(sendMessage(target, message, raw), { encode: raw ? 'false' : undefined });
   };
   const done = ({ partitions: [stored], note, count: sent }) => {
     const place = `in ${label(topicTitle(target))}, partition ${stored.partition}, at offset ${stored.offset}.`;
