@@ -11,7 +11,7 @@
 // the place to start.
 //
 // A [Client] is one connection that any number of goroutines can share. Calls are pipelined: none
-// waits for the responses to others. [Producer], [Consumer] and [GroupConsumer] work with messages as they are
+// waits for the responses to others. [Client.SendMessages] and [Client.Poll] work with messages as they are
 // stored, in which a key is a reserved header.
 //
 // Metadata operations are the exception: only one request is in flight at a time. If the server
@@ -32,8 +32,8 @@
 //   - A poll with auto-commit is not retried, because that would skip messages.
 //
 // A call is also retried after a retriable error from the server (codes 57 and 58). Retries stop
-// when the call's context is done or the time set by [WithRetryBudget] has passed. A [Reader], [Consumer] or
-// [GroupConsumer] then starts another call, until its context is done.
+// when the call's context is done or the time set by [WithRetryBudget] has passed. A [Reader]
+// then starts another call, until its context is done.
 //
 // # Unresponsive servers
 //

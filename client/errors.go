@@ -96,3 +96,14 @@ const lacksCall = "the server lacks this call: connect to galgo 0.5.0 or later"
 func isUnsupported(err error) bool {
 	return refused(err, galgo.CodeInvalidCommand) || refused(err, galgo.CodeFeatureUnavailable)
 }
+
+// isGone reports whether a call was refused because its partition does not exist, or is assigned to
+// another member.
+func isGone(err error) bool {
+	switch code, _ := galgo.CodeOf(err); code {
+	case galgo.CodeStreamIDNotFound, galgo.CodeStreamNameNotFound, galgo.CodeTopicIDNotFound, galgo.CodeTopicNameNotFound,
+		galgo.CodePartitionNotFound, galgo.CodeResourceNotFound:
+		return true
+	}
+	return false
+}

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 		log.Fatal(err)
 	}
 	address = addr
-	if err := createTopics("orders", "payments", "parcels", "letters"); err != nil {
+	if err := createTopics("orders", "payments", "parcels"); err != nil {
 		log.Fatal(err)
 	}
 	status := m.Run()
@@ -118,8 +118,8 @@ func ExampleClient_SendMessages() {
 	// Output: partition 0 offset 0
 }
 
-// A producer batches messages, which is faster than one call per message.
-func ExampleClient_NewProducer() {
+// Send batches records, which is faster than a Write for each.
+func ExampleWriter_Send() {
 	ctx := context.Background()
 	c, err := client.Dial(ctx, address, client.WithPassword("iggy", "iggy"))
 	if err != nil {
@@ -127,84 +127,50 @@ func ExampleClient_NewProducer() {
 	}
 	defer c.Close()
 
-	p, err := c.NewProducer(galgo.NamedID("shop"), galgo.NamedID("payments"), galgo.Balanced())
-	if err != nil {
-		log.Fatal(err)
-	}
-	var last client.Receipt
+	w := client.NewWriter(c, client.WriterConfig{Topic: "shop.payments"})
+	var last client.Stored
 	for i := range 100 {
-		if last, err = p.Send(ctx, galgo.Message{Payload: fmt.Append(nil, "payment ", i)}); err != nil {
+		err = w.Send(ctx, galgo.Record{Value: fmt.Append(nil, "payment ", i)}, func(at client.Stored, _ error) { last = at })
+		if err != nil {
 			log.Fatal(err)
 		}
 	}
-	if err := p.Close(ctx); err != nil { // waits until all are stored
-		log.Fatal(err)
-	}
-	placement, err := last.Wait(ctx)
-	fmt.Println(placement.BaseOffset, err)
+	err = w.Close(ctx) // waits until all are stored
+	fmt.Println(last.Offset, err)
 	// Output: 99 <nil>
-}
-
-// A consumer reads one partition, and resumes from its stored offset after a restart.
-func ExampleConsumer_Next() {
-	ctx := context.Background()
-	c, err := client.Dial(ctx, address, client.WithPassword("iggy", "iggy"))
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer c.Close()
-	stream, topic := galgo.NamedID("shop"), galgo.NamedID("letters")
-	if _, err := c.SendMessages(ctx, stream, topic, galgo.ToPartition(0), []galgo.Message{{Payload: []byte("dear reader")}}); err != nil {
-		log.Fatal(err)
-	}
-
-	k := c.NewConsumer(client.ConsumerSpec{
-		Consumer: galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NamedID("archive")},
-		Stream:   stream, Topic: topic, Partition: 0,
-	})
-	batch, err := k.Next(ctx) // waits until there are messages
-	if err != nil {
-		log.Fatal(err)
-	}
-	for m := range batch.Messages() {
-		fmt.Println(string(m.Payload))
-	}
-	if err := k.Commit(ctx); err != nil {
-		log.Fatal(err)
-	}
-	// Output: dear reader
 }
 
 // The partitions of a topic are divided among the members of a group. To add a member, start the
 // same program again, with its own client.
-func ExampleGroupConsumer_Run() {
+func ExampleReader_Run() {
 	ctx := context.Background()
 	c, err := client.Dial(ctx, address, client.WithPassword("iggy", "iggy"))
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer c.Close()
-	stream, topic := galgo.NamedID("shop"), galgo.NamedID("parcels")
-	messages := []galgo.Message{{Payload: []byte("a book")}, {Payload: []byte("a lamp")}, {Payload: []byte("stop")}}
-	if _, err := c.SendMessages(ctx, stream, topic, galgo.Balanced(), messages); err != nil {
+
+	w := client.NewWriter(c, client.WriterConfig{Topic: "shop.parcels"})
+	defer w.Close(ctx)
+	err = w.Write(ctx, galgo.Record{Value: []byte("a book")}, galgo.Record{Value: []byte("a lamp")}, galgo.Record{Value: []byte("stop")})
+	if err != nil {
 		log.Fatal(err)
 	}
 
-	k := c.NewGroupConsumer(client.GroupConsumerSpec{
-		Stream: stream, Topic: topic, Group: galgo.NamedID("packers"), Create: true,
-	})
+	r, err := client.NewReader(c, client.ReaderConfig{Topics: []string{"shop.parcels"}, Group: "packers"})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer r.Close(ctx) // commits, and leaves the group
 	errStop := errors.New("stop")
-	err = k.Run(ctx, func(_ context.Context, partition uint32, m galgo.Message) error {
-		if string(m.Payload) == "stop" {
-			return errStop // ends Run; this message is redelivered
+	err = r.Run(ctx, func(_ context.Context, record *galgo.Record) error {
+		if string(record.Value) == "stop" {
+			return errStop // ends Run; the group gets this record again
 		}
-		fmt.Printf("partition %d: %s\n", partition, m.Payload)
+		fmt.Printf("partition %d: %s\n", record.Partition, record.Value)
 		return nil
 	})
 	if !errors.Is(err, errStop) {
-		log.Fatal(err)
-	}
-	if err := k.Close(ctx); err != nil { // leaves the group
 		log.Fatal(err)
 	}
 	// Output:

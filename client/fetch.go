@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,11 +17,14 @@ const (
 	// fetchBytes limits the response to a fetch, unless its first message is larger. It holds several batches of a
 	// Writer, because the server reads a batch twice if a response ends within it.
 	fetchBytes = 4 << 20
+	// Where a fetch cannot wait at the server, the pauses between empty ones double from the first to the second.
+	pollDelayMin        = time.Millisecond
+	pollIntervalDefault = 100 * time.Millisecond
 )
 
 var errNoFetches = galgo.Errorf(galgo.CodeFeatureUnavailable, lacksCall)
 
-// readerState is what the readers and consumers of a client share.
+// readerState is what the readers of a client share.
 type readerState struct {
 	unsupportedOn atomic.Uint64 // the connection whose server has refused a command for readers
 	members       sync.Map      // holds a membership for each group of an open Reader
@@ -67,35 +69,3 @@ func newFetch(c *Client, command wire.Command, r *wire.FetchRequest, wait time.D
 
 // fetchOverhead is the size of a response without its messages.
 func fetchOverhead(targets int) int { return wire.HeaderSize + 4 + targets*wire.FetchSectionSize }
-
-// waiter lets an idle Consumer or GroupConsumer wait at the server between its polls.
-type waiter struct {
-	client *Client
-	ready  []wire.FetchSection // the partitions that have ended the last wait
-	// misled says that the polls since the last wait have found nothing, although the server did not wait. The next
-	// wait would end at once too.
-	misled bool
-}
-
-// pause waits until a target may have messages. If the server cannot wait, it sleeps for delay. The next poll reports any
-// error of the server.
-func (w *waiter) pause(ctx context.Context, r wire.FetchRequest, delay time.Duration) error {
-	wait := waitOf(w.client)
-	if n := len(r.Targets); w.misled || wait == 0 || n == 0 || n > wire.FetchTargetsMax {
-		w.misled = false
-		return sleep(ctx, delay)
-	}
-	a, err := doReaderCall(ctx, w.client, newFetch(w.client, wire.CommandAwait, &r, wait))
-	if err == nil {
-		w.ready, _, err = wire.DecodeFetchSections(a.payload)
-	}
-	if err != nil {
-		return sleep(ctx, delay)
-	}
-	w.misled = len(w.ready) > 0
-	return nil
-}
-
-func (w *waiter) isReady(partition uint32) bool {
-	return slices.ContainsFunc(w.ready, func(s wire.FetchSection) bool { return s.Partition == partition })
-}

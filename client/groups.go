@@ -82,7 +82,7 @@ func (c *Client) DeleteConsumerGroup(ctx context.Context, stream, topic, group g
 }
 
 // JoinConsumerGroup makes this client a member. It stays a member until it leaves, logs out, loses
-// its connection or misses the heartbeat timeout. A [GroupConsumer] joins and rejoins
+// its connection or misses the heartbeat timeout. A [Reader] joins and rejoins
 // automatically.
 func (c *Client) JoinConsumerGroup(ctx context.Context, stream, topic, group galgo.Identifier) error {
 	err := changeGroup(ctx, c, "join group", wire.CommandJoinConsumerGroup, stream, topic, group)
@@ -126,4 +126,26 @@ func changeGroup(ctx context.Context, c *Client, verb string, command wire.Comma
 
 func groupRequest(stream, topic, group galgo.Identifier) schema.GroupRequest {
 	return schema.GroupRequest{Stream: stream, Topic: topic, Group: group}
+}
+
+// joinGroup joins a group. If the group does not exist and create is set, it creates it first.
+func joinGroup(ctx context.Context, c *Client, in topicKey, group galgo.Identifier, create bool) error {
+	err := c.JoinConsumerGroup(ctx, in.stream, in.topic, group)
+	if !create || group.Kind != galgo.IdentifierNamed || !refused(err, galgo.CodeConsumerGroupIDNotFound) {
+		return err
+	}
+	_, err = c.CreateConsumerGroup(ctx, in.stream, in.topic, group.Name)
+	if err != nil && !refused(err, galgo.CodeConsumerGroupNameAlreadyExists) {
+		return err
+	}
+	return c.JoinConsumerGroup(ctx, in.stream, in.topic, group)
+}
+
+// leaveGroup leaves a group, and succeeds if the client is not a member.
+func leaveGroup(ctx context.Context, c *Client, in topicKey, group galgo.Identifier) error {
+	err := c.LeaveConsumerGroup(ctx, in.stream, in.topic, group)
+	if refused(err, galgo.CodeConsumerGroupMemberNotFound) || refused(err, galgo.CodeConsumerGroupIDNotFound) {
+		return nil
+	}
+	return err
 }

@@ -37,11 +37,6 @@ func (c *Client) Offset(ctx context.Context, consumer galgo.Consumer, stream, to
 // may be lower than the stored one. If the partition has not reached the offset, the error has
 // CodeInvalidOffset.
 func (c *Client) StoreOffset(ctx context.Context, consumer galgo.Consumer, stream, topic galgo.Identifier, partition uint32, offset uint64) error {
-	return c.storeOffsetIn(ctx, 0, consumer, stream, topic, partition, offset)
-}
-
-// storeOffsetIn takes an incarnation as pollIn does.
-func (c *Client) storeOffsetIn(ctx context.Context, incarnation uint64, consumer galgo.Consumer, stream, topic galgo.Identifier, partition uint32, offset uint64) error {
 	call := describe("store offset of", consumer, " in ", stream, "/", topic, "/", partition)
 	if err := checkTarget(call, consumer.ID, stream, topic); err != nil {
 		return err
@@ -49,7 +44,6 @@ func (c *Client) storeOffsetIn(ctx context.Context, incarnation uint64, consumer
 	k := c.calls.newCall(call, wire.CommandStoreConsumerOffset, wire.StoreOffsetRequest{
 		Consumer: consumer, Stream: stream, Topic: topic, Partition: codec.Partition(partition), Offset: offset, Ack: galgo.AckQuorum,
 	})
-	k.header.Context.Incarnation = incarnation
 	_, err := c.do(ctx, k)
 	return err
 }

@@ -92,7 +92,7 @@ func EncodeHeaders(headers ...galgo.Header) ([]byte, error) {
 }
 
 // Poll reads messages of a partition. If no messages are available, it returns an empty Batch at
-// once; [Consumer] and [GroupConsumer] wait for messages.
+// once; a [Reader] waits for messages.
 //
 // If messages after the stored offset were deleted, a poll with [galgo.FromNext] fails once with [galgo.CodeInvalidOffset].
 func (c *Client) Poll(ctx context.Context, r PollRequest) (*Batch, error) {
@@ -103,11 +103,6 @@ func (c *Client) Poll(ctx context.Context, r PollRequest) (*Batch, error) {
 // PollInto is like Poll, but reuses the memory of b. The previous messages of b become invalid,
 // even after an error.
 func (c *Client) PollInto(ctx context.Context, r PollRequest, b *Batch) error {
-	return c.pollIn(ctx, 0, r, b)
-}
-
-// pollIn is refused with galgo.CodeHistoryUnavailable in any other incarnation of the partition, unless that is 0.
-func (c *Client) pollIn(ctx context.Context, incarnation uint64, r PollRequest, b *Batch) error {
 	if r.Consumer == (galgo.Consumer{}) && r.Strategy.Kind != galgo.PollNext && !r.AutoCommit {
 		r.Consumer = anonymous
 	}
@@ -126,7 +121,7 @@ func (c *Client) pollIn(ctx context.Context, incarnation uint64, r PollRequest, 
 	}
 	k.routeTo(topicKey{r.Stream, r.Topic}, r.Partition)
 	k.staysAtMain = r.AutoCommit || r.Consumer.Kind == galgo.ConsumerGroup
-	k.reply, k.header.Context.Incarnation = b.buffer, incarnation
+	k.reply = b.buffer
 	*b = Batch{}
 	a, err := c.do(ctx, k)
 	if err == nil {

@@ -10,6 +10,8 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
+const commitIntervalDefault = time.Second
+
 // ReaderConfig configures a [Reader]. Only Topics is required.
 //
 // Its functions are called within the methods of the reader, on the goroutine that reads. They may call Commit, Lag and

@@ -140,10 +140,7 @@ func (f *fetch) request(ctx context.Context, connection uint64) (wire.FetchReque
 	for i := range f.targets {
 		x := &f.targets[i]
 		if x.checkedOn != connection {
-			c := cursor{client: t.client, bookmark: x.bookmark, request: PollRequest{
-				Consumer: t.consumer(), Stream: t.key.stream, Topic: t.key.topic, Partition: x.partition.id, Count: pollCountDefault,
-			}}
-			v, err := x.bookmark.Check(c.peek(ctx))
+			v, err := x.bookmark.Check(t.client.peek(ctx, t.key, x.partition.id))
 			if err != nil {
 				return r, err
 			}

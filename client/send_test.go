@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -281,130 +280,6 @@ func TestWindowWaits(t *testing.T) {
 		if n := <-got; n != SendsInFlightMax+1 {
 			t.Fatalf("number %d, want %d", n, SendsInFlightMax+1)
 		}
-	})
-}
-
-func TestProducerGathersWhileABatchIsInFlight(t *testing.T) {
-	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
-		var l log
-		ready := make(chan struct{})
-		s.Handle(wire.CommandSendMessages, func(r *clienttest.Request) clienttest.Answer { return l.store(r).After(ready) })
-		p, err := c.NewProducer(orders, events, galgo.ToPartition(0), WithBatchMessages(4))
-		if err != nil {
-			t.Fatal(err)
-		}
-		var receipts []Receipt
-		send := func(payload string) {
-			r, err := p.Send(t.Context(), galgo.Message{Payload: []byte(payload)})
-			if err != nil {
-				t.Fatal(err)
-			}
-			receipts = append(receipts, r)
-		}
-		send("0")
-		synctest.Wait() // in flight
-		for _, payload := range []string{"1", "2", "3", "4"} {
-			send(payload)
-		}
-		full, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		if _, err := p.Send(full, galgo.Message{Payload: []byte("5")}); !errors.Is(err, context.DeadlineExceeded) {
-			t.Fatalf("send into a full batch: %v, want that it waits", err)
-		}
-		if n := len(s.Requests(wire.CommandSendMessages)); n != 1 {
-			t.Fatalf("%d batches in flight, want 1", n)
-		}
-		close(ready)
-		if err := p.Close(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		for i, r := range receipts {
-			if placement, err := r.Wait(t.Context()); err != nil || placement.BaseOffset != uint64(i) {
-				t.Errorf("message %d: offset %d, %v", i, placement.BaseOffset, err)
-			}
-		}
-		if n := len(s.Requests(wire.CommandSendMessages)); n != 2 {
-			t.Fatalf("%d batches, want 2", n)
-		}
-		if _, err := p.Send(t.Context(), galgo.Message{}); !errors.Is(err, ErrProducerClosed) {
-			t.Fatalf("send after close: %v", err)
-		}
-	})
-}
-
-func TestProducerKeepsOrderWithSeveralInFlightOverAReconnect(t *testing.T) {
-	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
-		var l log
-		n := 0
-		s.Handle(wire.CommandSendMessages, func(r *clienttest.Request) clienttest.Answer {
-			if n++; n%23 == 0 {
-				l.store(r)
-				return clienttest.HangUp()
-			}
-			if n%31 == 0 {
-				return clienttest.HangUp()
-			}
-			return l.store(r)
-		})
-		p, err := c.NewProducer(orders, events, galgo.ToPartition(0), WithBatchMessages(1), WithBatchesInFlight(8))
-		if err != nil {
-			t.Fatal(err)
-		}
-		var want []string
-		for i := range 100 {
-			payload := fmt.Sprint(i)
-			if _, err := p.Send(t.Context(), galgo.Message{Payload: []byte(payload)}); err != nil {
-				t.Fatal(err)
-			}
-			want = append(want, payload)
-		}
-		if err := p.Close(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		if !slices.Equal(l.payloads, want) {
-			t.Fatalf("stored %v, want each once and in order", l.payloads)
-		}
-	})
-}
-
-func TestProducerReportsFailures(t *testing.T) {
-	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
-		s.Script(wire.CommandSendMessages, clienttest.Deny(galgo.CodeUnauthorized))
-		p, err := c.NewProducer(orders, events, galgo.ToPartition(0))
-		if err != nil {
-			t.Fatal(err)
-		}
-		r, err := p.Send(t.Context(), message("a"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		wantCode(t, p.Flush(t.Context()), galgo.CodeUnauthorized, NotApplied)
-		_, err = r.Wait(t.Context())
-		wantCode(t, err, galgo.CodeUnauthorized, NotApplied)
-		if err := p.Close(t.Context()); err != nil {
-			t.Fatalf("close reports the failure a second time: %v", err)
-		}
-	})
-}
-
-func TestProducerClosedInAHurry(t *testing.T) {
-	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
-		s.Script(wire.CommandSendMessages, clienttest.Silence())
-		p, err := c.NewProducer(orders, events, galgo.ToPartition(0))
-		if err != nil {
-			t.Fatal(err)
-		}
-		r, err := p.Send(t.Context(), message("a"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		if err := p.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
-			t.Fatalf("close: %v, want that its context ended", err)
-		}
-		_, err = r.Wait(t.Context())
-		wantErr(t, err, context.Canceled, Unknown)
 	})
 }
 

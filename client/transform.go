@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -239,4 +240,14 @@ func (t *transformer) send(ctx context.Context, r *transformRequest) error {
 		t.positions[r.Partition] = position
 	}
 	return err
+}
+
+// handleLoss gives a *LostError to onLost, if there is one, and returns every other error.
+func handleLoss(err error, onLost func(*LostError)) error {
+	lost, isLoss := errors.AsType[*LostError](err)
+	if !isLoss || onLost == nil {
+		return err
+	}
+	onLost(lost)
+	return nil
 }

@@ -14,7 +14,10 @@ import (
 	"galgo/internal/message/record"
 )
 
-const bufferBytesDefault = 32 << 20
+const (
+	batchBytesDefault  = 1 << 20
+	bufferBytesDefault = 32 << 20
+)
 
 // ErrWriterClosed means that the writer was closed before it accepted the record.
 var ErrWriterClosed = errors.New("client: writer closed")

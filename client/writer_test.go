@@ -64,6 +64,27 @@ func TestWriterKeepsTheOrderThroughRetries(t *testing.T) {
 	})
 }
 
+func TestWriterGathersWhileABatchIsInFlight(t *testing.T) {
+	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
+		hasPartitions(s, 1)
+		var l log
+		ready := make(chan struct{})
+		s.Handle(wire.CommandSendMessages, func(r *clienttest.Request) clienttest.Answer { return l.store(r).After(ready) })
+		w, want := NewWriter(c, WriterConfig{Topic: "orders.events"}), []string{"0", "1", "2", "3", "4"}
+		for _, value := range want {
+			noError(t, w.Send(t.Context(), valued(value), nil))
+			synctest.Wait()
+		}
+		inFlight := len(s.Requests(wire.CommandSendMessages))
+		close(ready)
+		noError(t, w.Close(t.Context()))
+		all := len(s.Requests(wire.CommandSendMessages))
+		if inFlight != 1 || all != 2 || !slices.Equal(l.payloads, want) {
+			t.Errorf("%d of %d batches were in flight at first, and they had %q; want 1 of 2", inFlight, all, l.payloads)
+		}
+	})
+}
+
 func TestWriterStoresNothingBehindAFailure(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		hasPartitions(s, 1)

@@ -3,6 +3,7 @@
 package test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -210,38 +211,40 @@ func (l *chaosLoad) checkMessage(who string, partition uint32, offset uint64, pa
 // consume is a member of the consumer group that leaves and joins again from time to time.
 func (l *chaosLoad) consume(c *client.Client, member int) {
 	rng := rand.New(rand.NewPCG(l.seed, 200+uint64(member)))
-	modes := []client.CommitMode{client.CommitOnNext, client.CommitEach, client.CommitManually, client.CommitAtIntervals}
 	for l.done.Err() == nil && !l.t.Failed() {
-		mode := modes[rng.IntN(len(modes))]
-		k := c.NewGroupConsumer(client.GroupConsumerSpec{
-			Stream: chaosStream, Topic: chaosTopic, Group: chaosGroup, Commit: mode, CommitInterval: 200 * time.Millisecond, Count: 1 + uint32(rng.IntN(200)),
-		})
-		if err := l.consumeSome(k, mode, member, 1+rng.IntN(400)); err != nil {
+		cfg := client.ReaderConfig{Topics: []string{"s.t"}, Group: chaosGroup.Name, ManualCommit: rng.IntN(2) == 0, CommitInterval: 200 * time.Millisecond}
+		err := l.consumeSome(c, cfg, member, 1+rng.IntN(4000), 1+rng.IntN(200))
+		if err != nil {
 			l.fail(l.done, "member %d of the group: %v", member, err)
 			return
 		}
 	}
 }
 
-func (l *chaosLoad) consumeSome(k *client.GroupConsumer, mode client.CommitMode, member, batches int) error {
-	for range batches {
-		b, err := k.Next(l.done)
+// consumeSome reads a number of records. With manual commits, it commits after every so many.
+func (l *chaosLoad) consumeSome(c *client.Client, cfg client.ReaderConfig, member, records, every int) (err error) {
+	k, err := client.NewReader(c, cfg)
+	if err != nil {
+		return err
+	}
+	defer func() { err = cmp.Or(err, k.Close(l.done)) }()
+	for i := range records {
+		r, err := k.Next(l.done)
 		if err != nil {
 			return err
 		}
-		for m := range b.Messages() {
-			l.checkMessage(fmt.Sprint("member ", member), b.PartitionID, m.Offset, m.Payload)
-			l.mu.Lock()
-			l.delivered[b.PartitionID][m.Offset] = true
-			l.mu.Unlock()
+		l.checkMessage(fmt.Sprint("member ", member), r.Partition, r.Offset, r.Value)
+		l.mu.Lock()
+		l.delivered[r.Partition][r.Offset] = true
+		l.mu.Unlock()
+		if cfg.ManualCommit && i%every == 0 {
+			err = k.Commit(l.done)
 		}
-		if mode == client.CommitManually || mode == client.CommitAtIntervals {
-			if err := k.Commit(l.done); err != nil {
-				return err
-			}
+		if err != nil {
+			return err
 		}
 	}
-	return k.Close(l.done)
+	return nil
 }
 
 // watch reads from one node, and fails if messages or committed offsets go back there.

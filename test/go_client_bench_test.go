@@ -35,17 +35,12 @@ func check(t testing.TB, err error) {
 func BenchmarkGoClientIdleConsumer(b *testing.B) {
 	s := benchServer(b)
 	admin := s.connect(b)
-	stream, topic := createTopic(b, admin, 16)
+	createTopic(b, admin, 16)
 	b.Run("Reader", func(b *testing.B) {
 		r, err := client.NewReader(s.connect(b), client.ReaderConfig{Topics: []string{"s.t"}, Group: "reader"})
 		check(b, err)
 		defer r.Close(b.Context())
 		measureWaking(b, admin, func() error { _, err := r.Next(b.Context()); return err })
-	})
-	b.Run("GroupConsumer", func(b *testing.B) {
-		k := s.connect(b).NewGroupConsumer(client.GroupConsumerSpec{Stream: stream, Topic: topic, Group: galgo.NamedID("consumer"), Create: true})
-		defer k.Close(b.Context())
-		measureWaking(b, admin, func() error { _, err := k.Next(b.Context()); return err })
 	})
 }
 

@@ -242,17 +242,21 @@ type group struct {
 
 // join adds a member. The test fails if it ends with an error.
 func (g *group) join(t *testing.T, c *client.Client, stream, topic galgo.Identifier) {
+	ref, err := c.FindTopicIn(t.Context(), stream, topic)
+	check(t, err)
+	k, err := client.NewReader(c, client.ReaderConfig{Topics: []string{ref.Name}, Group: "g"})
+	check(t, err)
 	ctx, stop := context.WithCancel(context.Background())
 	g.stop = append(g.stop, stop)
-	k := c.NewGroupConsumer(client.GroupConsumerSpec{Stream: stream, Topic: topic, Group: galgo.NamedID("g"), Create: true})
 	g.wg.Go(func() {
-		err := k.Run(ctx, func(_ context.Context, _ uint32, m galgo.Message) error {
+		defer k.Close(ctx)
+		err := k.Run(ctx, func(_ context.Context, r *galgo.Record) error {
 			g.mu.Lock()
 			defer g.mu.Unlock()
 			if g.seen == nil {
 				g.seen = map[string]int{}
 			}
-			g.seen[string(m.Payload)]++
+			g.seen[string(r.Value)]++
 			return nil
 		})
 		if ctx.Err() == nil {

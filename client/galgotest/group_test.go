@@ -14,7 +14,7 @@ import (
 
 // Members join and leave while messages are sent. Each message is handled, perhaps twice around a
 // rebalance.
-func TestGroupConsumersShareATopic(t *testing.T) {
+func TestMembersShareATopic(t *testing.T) {
 	ctx := t.Context()
 	n := galgotest.Start(t)
 	admin := n.Client()
@@ -31,21 +31,22 @@ func TestGroupConsumersShareATopic(t *testing.T) {
 	all := make(chan struct{})
 	errDone := errors.New("done")
 	consume := func(ctx context.Context, limit int) error {
-		k := n.Client().NewGroupConsumer(client.GroupConsumerSpec{
-			Stream: stream, Topic: topic, Group: galgo.NamedID("g"), Create: true, Commit: client.CommitEach, Count: 7,
-		})
+		k, err := client.NewReader(n.Client(), client.ReaderConfig{Topics: []string{"s.t"}, Group: "g"})
+		if err != nil {
+			return err
+		}
 		handled := 0
-		err := k.Run(ctx, func(_ context.Context, partition uint32, m galgo.Message) error {
+		err = k.Run(ctx, func(_ context.Context, r *galgo.Record) error {
 			if handled == limit {
 				return errDone
 			}
 			handled++
 			mu.Lock()
 			defer mu.Unlock()
-			if seen[string(m.Payload)] {
+			if seen[string(r.Value)] {
 				return nil
 			}
-			if seen[string(m.Payload)] = true; len(seen) == messages {
+			if seen[string(r.Value)] = true; len(seen) == messages {
 				close(all)
 			}
 			return nil

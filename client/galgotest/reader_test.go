@@ -249,14 +249,14 @@ func TestReaderCountsWhatAPurgeHasDeleted(t *testing.T) {
 	s.want(r, "e")
 }
 
-func TestIdleConsumersWaitAtTheServer(t *testing.T) {
+func TestIdleReadersWaitAtTheServer(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, 2)
 	waits := make(chan struct{}, 1)
 	watched := func() *client.Client {
 		return s.client(client.WithMaxInFlight(1), client.WithDialer(func(ctx context.Context, addr string) (net.Conn, error) {
 			return dialThrough(ctx, addr, func(h *wire.RequestHeader) {
-				if h.Command == wire.CommandFetch || h.Command == wire.CommandAwait {
+				if h.Command == wire.CommandFetch {
 					select {
 					case waits <- struct{}{}:
 					default:
@@ -265,30 +265,20 @@ func TestIdleConsumersWaitAtTheServer(t *testing.T) {
 			})
 		}))
 	}
-	next := map[string]func(*client.Client) error{
-		"Reader": func(c *client.Client) error {
-			r, _ := client.NewReader(c, client.ReaderConfig{Topics: []string{orders}})
-			_, err := r.Next(s.Context())
-			return errors.Join(err, r.Close(s.Context()))
-		},
-		"Consumer": func(c *client.Client) error {
-			_, err := c.NewConsumer(client.ConsumerSpec{Stream: shopID, Topic: ordersID, Partition: 1}).Next(s.Context())
-			return err
-		},
-		"GroupConsumer": func(c *client.Client) error {
-			_, err := c.NewGroupConsumer(client.GroupConsumerSpec{Stream: shopID, Topic: ordersID, Group: galgo.NamedID("g"), Create: true}).Next(s.Context())
-			return err
-		},
+	read := func(c *client.Client, group string) error {
+		r, _ := client.NewReader(c, client.ReaderConfig{Topics: []string{orders}, Group: group, OnLost: func(*client.LostError) {}})
+		_, err := r.Next(s.Context())
+		return errors.Join(err, r.Close(s.Context()))
 	}
-	for name, read := range next {
+	for _, group := range []string{"", "g"} {
 		s.must(s.admin.PurgeTopic(s.Context(), shopID, ordersID))
 		c, done := watched(), make(chan error)
-		go func() { done <- read(c) }()
+		go func() { done <- read(c, group) }()
 		<-waits
 		s.must(c.Ping(s.Context())) // The wait holds up no other call.
 		s.write(1, "a")
 		if err := errors.Join(<-done, c.Close()); err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("group %q: %v", group, err)
 		}
 		for len(waits) > 0 {
 			<-waits

@@ -73,30 +73,3 @@ func TestNodeThatCatchesUpIsWaitedFor(t *testing.T) {
 		}
 	})
 }
-
-func TestReaderThatBeginsAtTheEnd(t *testing.T) {
-	var b Bookmark
-	if got, _ := b.GotNone(partition(0, 10), galgo.FromOffset(1), 0); got != Same {
-		t.Errorf("verdict %d at the end", got)
-	}
-	m := galgo.Message{Offset: 1, ServerTimestamp: 30}
-	if got, _ := b.Got(partition(0, 20, 30), m, m); got != Recreated {
-		t.Errorf("verdict %d after a purge", got)
-	}
-}
-
-func TestReaderThatBeginsAfterExpiredMessagesChecksOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var b Bookmark
-		looks := 0
-		peek := func(from galgo.PollingStrategy) (iter.Seq[galgo.Message], error) {
-			looks++
-			return partition(5)(from)
-		}
-		for range 3 {
-			if got, _ := b.GotNone(peek, galgo.FromOffset(5), 4); got != Same || looks != 1 {
-				t.Fatalf("verdict %d after %d looks", got, looks)
-			}
-		}
-	})
-}

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"bufio"
+	"context"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -176,24 +177,40 @@ func (n compacted) readWithKafka(from uint64) {
 	}
 }
 
+// reader returns one that knows its start, and has fetched nothing yet.
+func (n compacted) reader(cfg client.ReaderConfig) *client.Reader {
+	cfg.Topics, cfg.VerifyChecksums = []string{"t"}, true
+	r, err := client.NewReader(n.Client(), cfg)
+	n.must(err)
+	n.t.Cleanup(func() { r.Close(context.Background()) })
+	_, err = r.Lag(n.t.Context())
+	n.must(err)
+	return r
+}
+
+func (n compacted) nextOf(r *client.Reader) func(uint64) []entry {
+	return func(uint64) []entry {
+		record, err := r.Next(n.t.Context())
+		n.must(err)
+		return []entry{{record.Offset, string(record.Value)}}
+	}
+}
+
 func (n compacted) readWithClient(from uint64) {
 	c, ctx := n.Client(), n.t.Context()
-	single := c.NewConsumer(client.ConsumerSpec{Consumer: anyConsumer, Stream: kafkaStream, Topic: topicT, Start: galgo.FromOffset(from), Count: 7})
-	n.want("a consumer", from, readToEnd(from, func(uint64) []entry {
-		b, err := single.Next(ctx)
+	n.want("polls", from, readToEnd(from, func(next uint64) []entry {
+		b, err := c.Poll(ctx, client.PollRequest{Stream: kafkaStream, Topic: topicT, Strategy: galgo.FromOffset(next), Count: 7})
 		n.must(err)
 		n.must(b.Verify())
 		return entriesOf(b)
 	}))
+	n.want("a reader", from, readToEnd(from, n.nextOf(n.reader(client.ReaderConfig{Start: client.AtOffset(from)}))))
 	group := fmt.Sprint("from-", from)
 	n.Do("POST "+recordsPath+"/groups", fmt.Sprintf(`{"name":%q}`, group)).Want(201)
 	n.Do("POST "+recordsPath+"/groups/"+group+"/seek", fmt.Sprintf(`{"offset":%d}`, from)).Want(200)
-	member := c.NewGroupConsumer(client.GroupConsumerSpec{Stream: kafkaStream, Topic: topicT, Group: galgo.NamedID(group), Count: 7})
-	n.want("a group", from, readToEnd(from, func(uint64) []entry {
-		b, err := member.Next(ctx)
-		n.must(err)
-		return entriesOf(b)
-	}))
+	member := n.reader(client.ReaderConfig{Group: group})
+	n.want("a group", from, readToEnd(from, n.nextOf(member)))
+	n.must(member.Commit(ctx))
 	n.must(member.Close(ctx))
 	n.Do("GET "+recordsPath+"/groups/"+group, "").Want(200, `"lag":0,`)
 }
@@ -343,43 +360,34 @@ func listedOffset(c *kafkatest.Conn, time int64) int64 {
 func TestCompactionOvertakesReaders(t *testing.T) {
 	t.Parallel()
 	n := startHistory(t, kgo.NoCompression())
-	consumer := n.Client().NewConsumer(client.ConsumerSpec{Consumer: anyConsumer, Stream: kafkaStream, Topic: topicT, Count: historyBatch})
-	next := func(uint64) []entry {
-		b, err := consumer.Next(t.Context())
-		n.must(err)
-		return entriesOf(b)
-	}
-	read := next(0)
+	reader := n.reader(client.ReaderConfig{Start: client.AtOffset(historyBatch)})
 	n.Do("POST "+recordsPath+"/groups", `{"name":"g"}`).Want(201)
 	n.Do("GET "+recordsPath+"/groups/g", "").Want(200, `"next_offset":0,`)
 	n.Do("GET "+recordsPath, "").Want(200, `"compaction":{"uncompacted_messages":600}`, `"in_sync":["galgo-node"],"uncompacted_messages":600}`)
 
 	n.compact()
-	from := read[len(read)-1].offset + 1
-	n.want("a consumer whose last message is removed", from, readToEnd(from, next))
+	n.want("a reader whose place is removed", historyBatch, readToEnd(historyBatch, n.nextOf(reader)))
 	n.Do("GET "+recordsPath+"/groups/g", "").Want(200, `"next_offset":3,`, fmt.Sprintf(`"lag":%d,`, len(n.kept)))
 	n.Do("GET "+recordsPath, "").Want(200, `"compaction":{"compacted_at":"2`, fmt.Sprintf(`"message_count":%d,`, len(n.kept)))
 	n.Do("GET /metrics", "").Want(200, `galgo_topic_uncompacted_messages{stream="kafka",topic="t"} 0`, "galgo_compaction_failures_total{", fmt.Sprintf("} %d\n", historyLength-len(n.kept)))
 }
 
-func TestConsumerNoticesAPurgeBehindAGap(t *testing.T) {
+func TestReaderNoticesAPurgeBehindAGap(t *testing.T) {
 	t.Parallel()
 	n := startHistory(t, kgo.NoCompression())
-	c := n.Client()
-	consumer := c.NewConsumer(client.ConsumerSpec{Consumer: anyConsumer, Stream: kafkaStream, Topic: topicT, Count: 2, Commit: client.CommitManually})
-	_, err := consumer.Next(t.Context())
-	n.must(err)
+	c, reader := n.Client(), n.reader(client.ReaderConfig{Start: client.AtOffset(2)})
 	n.must(c.PurgeTopic(t.Context(), kafkaStream, topicT))
 	n.Do("POST "+recordsPath+"/messages", `{"messages":[{"key":"a","text":"first"},{"key":"b","text":"old"},{"key":"b","text":"new"}]}`).Want(200)
 	n.compact()
-	_, err = consumer.Next(t.Context())
+	_, err := reader.Next(t.Context())
 	lost, isLoss := errors.AsType[*client.LostError](err)
 	if !isLoss || !lost.Purged || lost.Count != historyLength-2 {
 		t.Errorf("error %v, want the loss of all but the first two messages", err)
 	}
-	b, err := consumer.Next(t.Context())
-	if n.must(err); !slices.Equal(entriesOf(b), []entry{{0, "first"}, {2, "new"}}) {
-		t.Errorf("the consumer continues with %v", entriesOf(b))
+	next := n.nextOf(reader)
+	rest := append(next(0), next(0)...)
+	if !slices.Equal(rest, []entry{{0, "first"}, {2, "new"}}) {
+		t.Errorf("the reader continues with %v", rest)
 	}
 }
 

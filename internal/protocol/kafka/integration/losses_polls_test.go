@@ -117,94 +117,52 @@ func TestEveryNodeTellsAPollOfALoss(t *testing.T) {
 	}
 }
 
-func TestTheConsumersOfGoReportALoss(t *testing.T) {
+// readerAt returns a reader that stands at an offset, and has fetched nothing yet.
+func (l *losses) readerAt(c *client.Client, offset uint64, cfg client.ReaderConfig) *client.Reader {
+	cfg.Topics, cfg.Start = []string{"t"}, client.AtOffset(offset)
+	r, err := client.NewReader(c, cfg)
+	l.must(r, err)
+	l.Cleanup(func() { r.Close(context.Background()) })
+	l.must(r.Lag(l.Context()))
+	return r
+}
+
+func TestAReaderReportsALossAndGoesOn(t *testing.T) {
 	t.Parallel()
-	type consumer interface {
-		Next(context.Context) (*client.Batch, error)
-	}
-	for _, mode := range []client.CommitMode{client.CommitOnNext, client.CommitOnPoll, client.CommitManually} {
-		for _, kind := range []string{"consumer", "group"} {
+	for want, lose := range map[string]func(*losses){
+		"[t lost 90 from 10 false 100 101]": func(l *losses) { l.expire(100) },
+		"[t lost 90 from 10 true 0 1]":      func(l *losses) { l.purge() },
+	} {
+		for _, group := range []string{"", "g"} {
 			for _, handles := range []bool{false, true} {
-				t.Run(fmt.Sprint(kind, " ", mode, " ", handles), func(t *testing.T) {
+				t.Run(fmt.Sprint(want, group, handles), func(t *testing.T) {
 					t.Parallel()
 					l := newLosses(t, kafkatest.Start(t, retainsOften), 1)
 					var met []string
 					note := func(lost *client.LostError) {
-						met = append(met, fmt.Sprintf("%s lost %d from %d", lost.Topic, lost.Count, lost.Offset))
-						if lost.Offset == 10 { // More goes before the next poll.
-							l.expire(101)
-							l.send(0, 1)
-						}
+						met = append(met, fmt.Sprintf("%s lost %d from %d %v", lost.Topic, lost.Count, lost.Offset, lost.Purged))
 					}
-					onLost := note
-					if !handles {
-						onLost = nil
-					}
-					var k consumer = l.native.NewConsumer(client.ConsumerSpec{
-						Consumer: single("c"), Stream: lossStream, Topic: lossTopic, Commit: mode, Count: 10, OnLost: onLost,
-					})
-					if kind == "group" {
-						k = l.native.NewGroupConsumer(client.GroupConsumerSpec{
-							Group: galgo.NamedID("g"), Create: true, Stream: lossStream, Topic: lossTopic, Commit: mode, Count: 10, OnLost: onLost,
-						})
-					}
-					next := func() {
-						b, err := k.Next(t.Context())
-						for ; !handles && err != nil; b, err = k.Next(t.Context()) {
-							lost, isLoss := errors.AsType[*client.LostError](err)
-							if !isLoss {
-								break
-							}
-							note(lost)
-						}
-						l.must(b, err)
-						met = append(met, fmt.Sprint(b.LastOffset()))
+					cfg := client.ReaderConfig{Group: group}
+					if handles {
+						cfg.OnLost = note
 					}
 					l.send(0, 100)
-					next()
-					l.expire(100)
-					l.send(0, 1)
-					next()
-					l.send(0, 1)
-					next()
-					l.want("the batches and losses", met, "[9 t lost 90 from 10 t lost 1 from 100 101 102]")
+					r := l.readerAt(l.native, 10, cfg)
+					lose(l)
+					for range 2 {
+						l.send(0, 1)
+						record, err := r.Next(t.Context())
+						lost, isLoss := errors.AsType[*client.LostError](err)
+						if isLoss && !handles {
+							note(lost)
+							record, err = r.Next(t.Context())
+						}
+						l.must(record, err)
+						met = append(met, fmt.Sprint(record.Offset))
+					}
+					l.want("the records and losses", met, want)
 				})
 			}
-		}
-	}
-}
-
-func TestTheConsumersOfGoReportAPurgeOfUnreadMessages(t *testing.T) {
-	t.Parallel()
-	type consumer interface {
-		Next(context.Context) (*client.Batch, error)
-	}
-	for _, mode := range []client.CommitMode{client.CommitOnNext, client.CommitOnPoll, client.CommitManually} {
-		for _, kind := range []string{"consumer", "group"} {
-			t.Run(fmt.Sprint(kind, " ", mode), func(t *testing.T) {
-				t.Parallel()
-				l := newLosses(t, kafkatest.Start(t), 1)
-				var met []string
-				onLost := func(lost *client.LostError) {
-					met = append(met, fmt.Sprintf("purged %v %d from %d", lost.Purged, lost.Count, lost.Offset))
-				}
-				var k consumer = l.native.NewConsumer(client.ConsumerSpec{
-					Consumer: single("c"), Stream: lossStream, Topic: lossTopic, Commit: mode, Count: 10, OnLost: onLost,
-				})
-				if kind == "group" {
-					k = l.native.NewGroupConsumer(client.GroupConsumerSpec{
-						Group: galgo.NamedID("g"), Create: true, Stream: lossStream, Topic: lossTopic, Commit: mode, Count: 10, OnLost: onLost,
-					})
-				}
-				for _, count := range []int{100, 30, 4, 20} { // The third is read whole.
-					l.send(0, count)
-					b, err := k.Next(t.Context())
-					l.must(b, err)
-					met = append(met, fmt.Sprint(b.LastOffset()))
-					l.must(nil, l.native.PurgeTopic(t.Context(), lossStream, lossTopic))
-				}
-				l.want("the batches and losses", met, "[9 purged true 90 from 10 9 purged true 20 from 10 3 9]")
-			})
 		}
 	}
 }
@@ -212,26 +170,20 @@ func TestTheConsumersOfGoReportAPurgeOfUnreadMessages(t *testing.T) {
 // It may not delete an offset that its commit has left in the new partition.
 func TestAMemberWhoOnlySharesItsGroupSkipsNothingAfterAPurge(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []client.CommitMode{client.CommitOnNext, client.CommitOnPoll} {
-		l, ctx := newLosses(t, kafkatest.Start(t), 1), t.Context()
-		l.must(l.native.CreateConsumerGroup(ctx, lossStream, lossTopic, "g"))
-		l.must(l.native.CreateUser(ctx, client.UserSpec{Name: "reader", Password: "password", Permissions: &galgo.Permissions{Global: galgo.GlobalPermissions{ReadTopics: true}}}))
-		reader, err := client.Dial(ctx, l.n.Node.Node.Addr().String(), client.WithPassword("reader", "password"))
-		l.must(reader, err)
-		defer reader.Close()
-		spec := client.GroupConsumerSpec{Group: galgo.NamedID("g"), Stream: lossStream, Topic: lossTopic, Count: 10, Commit: mode}
-		k := reader.NewGroupConsumer(spec)
-		l.send(0, 15)
-		l.must(k.Next(ctx))
-		l.must(nil, l.native.PurgeTopic(ctx, lossStream, lossTopic))
-		l.send(0, 15)
-		_, err = k.Next(ctx)
-		l.want("the report", err, "partition 0 of t: 5 records from offset 10 on were purged before they were read")
-		l.must(nil, k.Close(ctx))
-
-		spec.OnLost = func(*client.LostError) {} // The group is told until it has committed again.
-		b, err := reader.NewGroupConsumer(spec).Next(ctx)
-		l.must(b, err)
-		l.want("the end of the next process's first batch", b.LastOffset(), "9")
+	l, ctx := newLosses(t, kafkatest.Start(t), 1), t.Context()
+	l.must(l.native.CreateConsumerGroup(ctx, lossStream, lossTopic, "g"))
+	l.must(l.native.CreateUser(ctx, client.UserSpec{Name: "reader", Password: "password", Permissions: &galgo.Permissions{Global: galgo.GlobalPermissions{ReadTopics: true}}}))
+	user, err := client.Dial(ctx, l.n.Node.Node.Addr().String(), client.WithPassword("reader", "password"))
+	l.must(user, err)
+	defer user.Close()
+	l.send(0, 15)
+	r := l.readerAt(user, 0, client.ReaderConfig{Group: "g", ManualCommit: true})
+	for range 10 {
+		l.must(r.Next(ctx))
 	}
+	l.purge()
+	l.send(0, 12)
+	l.must(nil, r.Commit(ctx))
+	l.must(nil, r.Close(ctx))
+	l.want("the next process", l.read(user, client.ReaderConfig{Group: "g"}), "[p0 lost 15 from 0 0 1 2 3 4 5 6 7 8 9 10 11]")
 }

@@ -53,8 +53,7 @@ func TestAStoppedReaderIsToldOfAPurge(t *testing.T) {
 	member := galgo.Consumer{Kind: galgo.ConsumerGroup, ID: galgo.NamedID("polling")}
 	l.must(nil, l.native.JoinConsumerGroup(t.Context(), lossStream, lossTopic, member.ID))
 	l.want("a member's polls", l.pollNext(l.native, member, true, 3), "[lost 0]")
-	_, err := l.native.NewConsumer(client.ConsumerSpec{Consumer: single("go"), Stream: lossStream, Topic: lossTopic}).Next(t.Context())
-	l.want("a Consumer", err, "partition 0 of t: 90 records were purged before they were read")
+	l.want("another consumer", l.pollNext(l.native, single("go"), false, 2), "[lost 0]")
 	l.await(l.n, "GET /v1/overview", `consumer \"behind\" has gone on in the last 24 hours after messages of topic \"t\" were deleted`)
 
 	l.purge()
@@ -76,8 +75,7 @@ func TestALossAfterAPurgeIsReportedToo(t *testing.T) {
 	l.expire(1)
 	l.send(0, 1)
 	l.want("retention", l.pollNext(l.native, single("peeking"), false, 2), "[lost 1]")
-	_, err := l.native.NewConsumer(client.ConsumerSpec{Consumer: single("go"), Stream: lossStream, Topic: lossTopic}).Next(t.Context())
-	l.want("both at once", err, "partition 0 of t: 91 records were purged before they were read")
+	l.want("both at once", l.pollNext(l.native, single("go"), false, 2), "[lost 1]")
 }
 
 func TestAGroupThatCommitsInTheMetadataIsToldOfAPurge(t *testing.T) {

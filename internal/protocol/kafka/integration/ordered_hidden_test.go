@@ -275,14 +275,11 @@ func TestARefusedSendOfAnSDKLeavesNoTrace(t *testing.T) {
 	k.ok(err)
 }
 
-func TestAProducerStoresItsKeyForAnOrderedQueue(t *testing.T) {
+func TestASendByKeyStoresItsKeyForAnOrderedQueue(t *testing.T) {
 	t.Parallel()
 	k := newKeyedTopic(t).ordered()
-	p, err := k.own.NewProducer(kafkaStream, topicT, galgo.ByKey(nthKey(0)))
+	_, err := k.own.SendMessages(t.Context(), kafkaStream, topicT, galgo.ByKey(nthKey(0)), []galgo.Message{{Payload: []byte("1")}})
 	k.ok(err)
-	_, err = p.Send(t.Context(), galgo.Message{Payload: []byte("1")})
-	k.ok(err)
-	k.ok(p.Close(t.Context()))
 	k.is(string(k.stored()[0].Key), string(nthKey(0)))
 }
 
