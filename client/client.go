@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -107,8 +108,21 @@ func now() uint64 { return uint64(time.Now().UnixMicro()) }
 func describe(verb string, parts ...any) string {
 	var b strings.Builder
 	b.WriteString(verb + " ")
-	for _, p := range parts {
-		fmt.Fprint(&b, p)
+	for i := 0; i < len(parts); i++ {
+		// An identifier that begins a path is a stream, and the next one is its topic.
+		beginsPath := (i == 0 || parts[i-1] != "/") && i+2 < len(parts) && parts[i+1] == "/"
+		if beginsPath && nameIn(parts[i]) != "" && nameIn(parts[i+2]) != "" {
+			b.WriteString(topicname.Join(nameIn(parts[i]), nameIn(parts[i+2])))
+			i += 2
+			continue
+		}
+		fmt.Fprint(&b, parts[i])
 	}
 	return b.String()
+}
+
+// nameIn returns "" for anything but an identifier that is a name.
+func nameIn(part any) string {
+	id, _ := part.(galgo.Identifier)
+	return id.Name
 }

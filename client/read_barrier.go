@@ -10,7 +10,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-var errBarrier = galgo.Errorf(galgo.CodeTransientNotAccepted, "the primary of the partition does not respond, so a read could lack this client's own writes")
+var errBarrier = galgo.Errorf(galgo.CodeTransientNotAccepted, "the leader of the partition does not respond, so a read could lack this client's own writes")
 
 // readBarrier makes the node of the main connection learn what the client has written and read on side connections. So
 // the client reads its writes, and its reads never go back.
@@ -146,7 +146,7 @@ func (d *dispatcher) repeatBarrier(ctx context.Context, timeout error, try func(
 // It needs the permission to send.
 func (c *Client) AwaitSends(ctx context.Context, stream, topic galgo.Identifier) error {
 	call := describe("wait for the sends to", stream, "/", topic)
-	timeout := &Error{Call: call, Err: galgo.Errorf(galgo.CodeTransientNotAccepted, "the primary of a partition does not respond; see galgo cluster status")}
+	timeout := &Error{Call: call, Err: galgo.Errorf(galgo.CodeTransientNotAccepted, "the leader of a partition does not respond; see galgo cluster status")}
 	t, err := c.FindTopicIn(ctx, stream, topic)
 	for id := uint32(0); err == nil && id < t.Partitions; id += wire.BarrierPartitionsMax {
 		r := wire.BarrierRequest{Stream: stream, Topic: topic, AfterQueued: true}

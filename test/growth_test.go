@@ -213,7 +213,7 @@ func TestCommandsForNodes(t *testing.T) {
 	f[4].kill()
 	until(t, "the partition and its node are named", func() bool {
 		out, _ := run(t, os.Environ(), "-a", f[1].address, "-u", "iggy", "-p", "iggy", "partition", "list", "s.one")
-		return strings.Contains(out, "on n4, has no primary") && strings.Contains(out, "These nodes are down: n4")
+		return strings.Contains(out, "on n4, has no leader") && strings.Contains(out, "These nodes are down: n4")
 	})
 	// Everything else is still listed.
 	c.command(1, "stats", 0, "Partitions")

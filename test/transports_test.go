@@ -297,7 +297,7 @@ func TestStepDownOverTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	// A single node has no successor, so the outcome is a refusal. Only the node can report it.
-	if out, _ := run(t, env, "cluster", "step-down", m.Nodes[0].Name); !strings.Contains(out, "has handed over 0 groups") {
+	if out, _ := run(t, env, "cluster", "step-down", m.Nodes[0].Name); !strings.Contains(out, "has handed over 0 consensus groups") {
 		t.Errorf("the node was not reached:\n%s", out)
 	}
 }

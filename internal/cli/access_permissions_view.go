@@ -62,6 +62,9 @@ func (n targetNames) of(on permission.Target) string {
 		return "everything"
 	}
 	path := n.path(on)
+	if len(path) == 2 && path[0] != "" && path[1] != "" {
+		return "topic " + topicname.Join(path[0], path[1])
+	}
 	for i, name := range path {
 		path[i] = orElse(escape.Text(name), fmt.Sprint(idPrefix, on[i]))
 	}

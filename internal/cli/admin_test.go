@@ -28,7 +28,7 @@ func TestPermissionsAndCredentialsOfAService(t *testing.T) {
 	wantExit(t, environ, asApp+"token list --user iggy", ExitDenied, "lacks the permission manage_users")
 	wantExit(t, environ, asApp+"audit", ExitDenied, "lacks the permission manage_servers")
 	must(t, environ, "user grant app read_topic shop.orders")
-	wantOutput(t, environ, "user get app -o words", "On topic orders of stream shop read_topic send_messages")
+	wantOutput(t, environ, "user get app -o words", "On topic shop.orders read_topic send_messages")
 	must(t, environ, "user permissions app -s shop:p_msg#secret:s_msg")
 	wantOutput(t, environ, "user get app", "On shop poll_messages", "On shop.secret send_messages")
 
@@ -133,7 +133,7 @@ func TestAManagerOfUsersGrantsByName(t *testing.T) {
 	}
 	const admin = "--username admin --password secret "
 	wantOutput(t, environ, admin+"user create app secret -s shop:p_msg -s shop.b:s_msg", "On shop poll_messages", "On shop.b send_messages")
-	wantExit(t, environ, admin+"user grant app read_topic shop a", 0, "has on topic a of stream shop: read_topic")
+	wantExit(t, environ, admin+"user grant app read_topic shop a", 0, "has on topic shop.a: read_topic")
 	wantExit(t, environ, admin+"user grant app read_topic shop.absent", ExitNotFound)
 	wantExit(t, environ, admin+"token create ci --user app", ExitDenied, `lacks the permission poll_messages on stream "shop", which user "app" has`)
 	wantExit(t, environ, "--username nobody --password secret user grant nobody read_topic shop.a", ExitDenied, "lacks the permission manage_users")

@@ -76,7 +76,7 @@ func (e *env) confirm(ctx context.Context, effect, otherwise string) error {
 }
 
 // onlyContent is the prefix, in a prompt, of a stream or topic that is purged instead of deleted.
-const onlyContent = "all messages and stored offsets of "
+const onlyContent = "all messages and offsets of "
 
 // confirmOnStream calls change with the stream that arg names, after confirmation, and prints done.
 // before is empty or onlyContent.
@@ -109,28 +109,19 @@ func (e *env) confirmOnTopic(ctx context.Context, yes bool, args []string, befor
 		if before == onlyContent {
 			warnOfUnavailable(limited, e, c, stream, topic)
 		}
+		name := findTopicLabel(limited, c, stream, topic)
 		loss := func(ctx context.Context) (string, error) {
 			d, err := completeTopic(ctx, c, stream, topic)
 			queueLosses{e, c}.inTopic(ctx, stream, topic, partitionsFrom(0))
-			return fmt.Sprintf("%s%s: %s, %s, %s", before, topicIn(ctx, c, stream, d),
+			return fmt.Sprintf("%stopic %s: %s, %s, %s", before, name,
 				human.Count(uint64(d.PartitionsCount), "partition"), human.Count(d.MessagesCount, "message"), human.Size(d.Size)), err
 		}
 		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
 			if err := change(c, ctx, stream, topic); err != nil {
 				return err
 			}
-			e.say(done, argumentFor(topic), argumentFor(stream))
+			e.say(done, name)
 			return nil
 		})
 	})
-}
-
-// topicIn describes a topic and its stream. If the user may not read the stream, it shows the
-// stream as it was given.
-func topicIn(ctx context.Context, c *client.Client, stream galgo.Identifier, d client.TopicDetails) string {
-	name := argumentFor(stream)
-	if s, err := c.Stream(ctx, stream); err == nil {
-		name = escape.Text(s.Name)
-	}
-	return fmt.Sprintf("topic %s of stream %s", escape.Text(d.Name), name)
 }

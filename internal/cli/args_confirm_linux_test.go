@@ -79,14 +79,14 @@ func TestDeletingAsksAtATerminal(t *testing.T) {
 		must(t, environ, line)
 	}
 	for _, tc := range []struct{ line, asks string }{
-		{"partition delete shop invoices 3", "the last 3 of 5 partitions of topic invoices of stream shop, partitions 2 to 4: 3 messages, "},
-		{"segment delete shop invoices 4 1", "up to 1 sealed segment, the oldest, of partition 4 of topic invoices of stream shop, which has 1 segment with 3 messages, "},
-		{"group delete shop invoices workers", "consumer group workers of topic invoices of stream shop and its stored offsets"},
+		{"partition delete shop invoices 3", "the last 3 of 5 partitions of topic shop.invoices, partitions 2 to 4: 3 messages, "},
+		{"segment delete shop invoices 4 1", "up to 1 sealed segment, the oldest, of partition 4 of topic shop.invoices, which has 1 segment with 3 messages, "},
+		{"group delete shop invoices workers", "consumer group workers of topic shop.invoices and its offsets"},
 		{"user delete 1", "user ann with its access tokens"},
 		{"pat delete ci", "the access tokens ci"},
-		{"topic purge shop invoices", "all messages and stored offsets of topic invoices of stream shop: 5 partitions, 3 messages, "},
-		{"stream purge shop", "all messages and stored offsets of stream shop: 1 topic, 3 messages, "},
-		{"topic delete 0 0", "topic invoices of stream shop: 5 partitions, 3 messages, "},
+		{"topic purge shop invoices", "all messages and offsets of topic shop.invoices: 5 partitions, 3 messages, "},
+		{"stream purge shop", "all messages and offsets of stream shop: 1 topic, 3 messages, "},
+		{"topic delete 0 0", "topic shop.invoices: 5 partitions, 3 messages, "},
 		{"stream delete 0", "stream shop: 1 topic, 3 messages, "},
 	} {
 		for _, reply := range []string{"", "n", "delete"} {

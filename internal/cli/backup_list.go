@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"galgo/internal/api/topicname"
 	"galgo/internal/backup/archive"
 	"galgo/internal/backup/restore"
 	"galgo/internal/cli/human"
@@ -85,7 +86,7 @@ partition; a topic that was compacted or has skipped offsets has fewer messages.
 				human.Count(uint64(contents.Users), "user"), human.Count(uint64(m.Streams), "stream"), human.Count(m.Messages, "message"), human.Size(m.Bytes))
 			t := table{{"Stream", "Topic", "Partitions", "Groups", "Offsets", inBytes("Size"), "Partial"}}
 			for _, x := range contents.Topics {
-				t.add(x.Stream, x.Topic, x.Partitions, x.Groups, numberCell(x.Offsets), sizeCell(x.Bytes), x.Partial)
+				t.add(x.Stream, dualCell{x.Topic, topicname.Join(x.Stream, x.Topic)}, x.Partitions, x.Groups, numberCell(x.Offsets), sizeCell(x.Bytes), x.Partial)
 			}
 			return e.print(contents, t)
 		},

@@ -28,14 +28,14 @@ func clusterStatusCommand() *command {
 	return &command{
 		use: "status", short: "Say whether the cluster is healthy, and show its nodes", args: exactly(0), connects: true,
 		long: `Say whether the cluster is healthy, and show each node: whether it answers, which node it takes
-for the primary of the metadata, and how many of its replicas are primaries, or are behind.
+for the leader of the metadata, and how many of its replicas are leaders, or are behind.
 Corruption, nodes that catch up, and a feature level that can be raised follow the table.
 A cluster without a majority accepts no logins: then the command shows which addresses of
 --tcp-server-address respond.
 
 --details adds the view, log view, commit point and lag of the metadata, the last scrubs, the
 level and the cluster id. A pipe always gets these, and JSON has nodes, groups and problems.
---groups shows each consensus group: group 0 is the metadata, and every partition has its own.
+--groups shows each consensus group: number 0 is the metadata, and every partition has its own.
 
 The last lines have the problems, each with its node or topics and the next step: unavailable
 or under-replicated partitions, nodes that do not respond, full disks, failing backups,
@@ -44,8 +44,8 @@ Warning, such as that of a certificate that expires soon, do not.`,
 		example: "  galgo cluster status\n  galgo cluster status --unwell\n  galgo cluster status --group 0 --output json",
 		flags: func(fs *flagSet) {
 			fs.BoolVar(&f.details, "details", false, "also show the state of consensus, the scrubs and the level")
-			fs.BoolVar(&f.groups, "groups", false, "show a line for each group and node")
-			fs.UintSliceVar(&f.only, "group", nil, "show only these groups (implies --groups)")
+			fs.BoolVar(&f.groups, "groups", false, "show a line for each consensus group and node")
+			fs.UintSliceVar(&f.only, "group", nil, "show only these consensus groups (implies --groups)")
 			fs.BoolVar(&f.unhealthy, "unwell", false, "show only unhealthy replicas (implies --groups)")
 			fs.StringVar(&f.node, "node", "", "show only this node's report")
 		},
@@ -182,17 +182,17 @@ func (f *statusFilter) table(statuses []nodeStatus, humanized bool) table {
 }
 
 func replicaTable(statuses []nodeStatus) table {
-	t := table{{"Group", "Stream", "Topic", "Partition", "Node", "Role", "Health", "View", "Log view", "Commit", "Lag", "Head"}}
+	t := table{{consensusGroupColumn, "Stream", "Topic", "Partition", "Node", "Role", "Health", "View", "Log view", "Commit", "Lag", "Head"}}
 	for _, a := range statuses {
 		for _, g := range a.Groups {
-			t.add(g.Group, g.Stream, g.Topic, g.Partition, a.Name, g.Role, g.Health, g.View, g.LogView, g.Commit, numberCell(g.Lag), g.Head)
+			t.add(g.Group, g.Stream, g.Topic, g.Partition, a.Name, inLeaderWords(g.Role), inLeaderWords(g.Health), g.View, g.LogView, g.Commit, numberCell(g.Lag), g.Head)
 		}
 	}
 	return t
 }
 
 func nodeTableForPeople(statuses []nodeStatus, details bool) table {
-	t := table{{"Name", "Address", "Answers", "Sees as primary", "Nodes it reaches", "Primaries", "Replicas behind"}}
+	t := table{{"Name", "Address", "Answers", "Sees as leader", "Nodes it reaches", "Leads", "Replicas behind"}}
 	if details {
 		t[0] = append(t[0], "View", "Log view", "Commit", "Lag")
 	}

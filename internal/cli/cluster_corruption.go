@@ -42,5 +42,5 @@ func (e *env) printCorruption(statuses []nodeStatus, brief bool) {
 }
 
 func findingText(f client.Finding) string {
-	return escape.Text(fmt.Sprintf("%s, group %d, %s: %s", f.Kind, f.Group, f.File, f.Detail))
+	return escape.Text(fmt.Sprintf("%s, consensus group %d, %s: %s", f.Kind, f.Group, f.File, f.Detail))
 }

@@ -28,7 +28,7 @@ progress for 10 minutes is stalled, and comes first. galgo cluster balance steer
 }
 
 func printMoves(e *env, list client.MoveList) error {
-	t := table{{"Group", "Of", "From", "To", "State", inBytes("Size"), inBytes("Left"), "Cause", "Waits for"}}
+	t := table{{consensusGroupColumn, "Of", "From", "To", "State", inBytes("Size"), inBytes("Left"), "Cause", "Waits for"}}
 	for _, m := range list.Moves {
 		if m.Stalled {
 			m.State = "STALLED for " + human.Age(m.IdleSeconds)

@@ -43,7 +43,7 @@ func listNodes(ctx context.Context, e *env, c *client.Client) error {
 	if err != nil {
 		return err
 	}
-	t := table{{"ID", "Name", "Zone", "Peer address", "State", "Up", "Voter", "Replicas", "Primaries", inBytes("Size"), "Disk", "Waits for"}}
+	t := table{{"ID", "Name", "Zone", "Peer address", "State", "Up", "Voter", "Replicas", "Leads", inBytes("Size"), "Disk", "Waits for"}}
 	for _, n := range list.Nodes {
 		disk := ""
 		if n.DiskBytes > 0 {
@@ -142,7 +142,7 @@ func canStop(ctx context.Context, e *env, c *client.Client, name string) error {
 	if err != nil {
 		return err
 	}
-	t := table{{"Group", "Of", "Members", "Would remain", "Quorum"}}
+	t := table{{consensusGroupColumn, "Of", "Members", "Would remain", "Quorum"}}
 	for _, g := range check.Groups {
 		t.add(g.Group, groupName(g.Group, g.Topic, g.Partition), strings.Join(g.Members, ","), strings.Join(g.Remaining, ","), g.Quorum)
 	}

@@ -112,14 +112,14 @@ func (l *problemList) addFromTable(statuses []nodeStatus, moves client.MoveList)
 		switch {
 		case !a.Responds:
 		case a.Leader == "" || leader != "" && a.Leader != leader:
-			l.add(problem.NoQuorum, a.Name, "node %q knows no primary of the metadata, or another one than the others", a.Name)
+			l.add(problem.NoQuorum, a.Name, "node %q knows no leader of the metadata, or another one than the others", a.Name)
 		case a.Reaches < len(statuses):
 			l.add(problem.NodeUnreachable, a.Name, "node %q reaches only %d of the %d nodes", a.Name, a.Reaches, len(statuses))
 		default:
 			leader = a.Leader
 		}
 		if a.Unhealthy > 0 {
-			l.add(problem.Behind, a.Name, "replicas on node %q that are behind or hear no primary: %d", a.Name, a.Unhealthy)
+			l.add(problem.Behind, a.Name, "replicas on node %q that are behind or hear no leader: %d", a.Name, a.Unhealthy)
 		}
 		if a.Damage != nil && len(a.Damage.Waiting) > 0 {
 			l.add(problem.Corruption, a.Name, "node %q has corrupt files or states that are not repaired", a.Name)

@@ -36,7 +36,7 @@ func TestStatusFollowsTheProblems(t *testing.T) {
 		{"cluster status -o json", listed(unavailable), well, ExitError, `"code":"partitions_unavailable"`},
 		{"cluster status", refused, well, ExitError, "problems of the cluster are unknown"},
 		{"cluster status", listed(""), refused, ExitError, `"n" cannot be queried`},
-		{"cluster status --unwell", listed(""), groups(client.GroupStatus{Group: 7}), ExitError, "hears no primary"},
+		{"cluster status --unwell", listed(""), groups(client.GroupStatus{Group: 7}), ExitError, "hears no leader"},
 		{"stats", listed(unavailable), well, ExitOK, "may leave out partitions. Unavailable: 2"},
 		{"stats -o json", listed(unavailable), well, ExitOK, `"incomplete":true`},
 	} {

@@ -27,7 +27,7 @@ every surviving node with --await-recovery. Then run this command with the setti
 its configuration file, environment and flags, such as --host. ADDRESS is the peer address of a
 survivor that has moved, or that the others do not know yet.
 
-Each group without a quorum goes on from its best surviving copy. What was acknowledged after that
+Each consensus group without a quorum goes on from its best copy. What was acknowledged after that
 copy's end is lost, and the lost nodes are refused for ever.
 Without --yes the command only prints what it would do. It may be interrupted, and run again.`,
 		example: "  galgo cluster recover --config galgo.toml --lost n1,n2\n  galgo cluster recover --config galgo.toml --lost n1,n2 --empty shop.orders:3 --yes",
@@ -166,7 +166,7 @@ func lossAmongSurvivors(g *recovery.Group) string {
 		text += fmt.Sprintf("; %s after corruption", human.Count(g.Corrupt, "op"))
 	}
 	if g.Disputed {
-		text += fmt.Sprintf("; its state is disputed, and needs galgo trust for group %d", g.Group)
+		text += fmt.Sprintf("; its state is disputed, and needs galgo trust for consensus group %d", g.Group)
 	}
 	return text
 }

@@ -6,20 +6,21 @@ import (
 	"fmt"
 
 	"galgo/client"
+	"galgo/internal/cli/human"
 )
 
 func stepDownCommand() *command {
 	var groups []uint
 	return &command{
-		use: "step-down NODE", short: "Move all primaries off a node, as before a restart", args: exactly(1), connects: true,
-		long: `Have a node, named as in cluster.nodes, hand over each group whose primary it is to a backup
-that is caught up. No acknowledged or in-flight write is lost, and clients continue; it takes a
-few milliseconds. The command may connect to any node. The node continues as a backup, and after
-cluster.rebalance.settled its preferred groups may move back to it. Requires the permission
-manage_servers. The exit status is 1 if the node remains the primary of a group.`,
+		use: "step-down NODE", short: "Make a node lead nothing, as before a restart", args: exactly(1), connects: true,
+		long: `Have a node, named as in cluster.nodes, hand over the metadata and each partition that it leads
+to a follower that is caught up. No acknowledged or in-flight write is lost, and clients continue;
+it takes a few milliseconds. The command may connect to any node. The node continues as a follower,
+and after cluster.rebalance.settled it may lead its preferred partitions again. Requires the
+permission manage_servers. The exit status is 1 if the node remains the leader of any.`,
 		example: "  galgo cluster step-down n1\n  galgo cluster step-down n1 --group 0 --group 7",
 		flags: func(fs *flagSet) {
-			fs.UintSliceVar(&groups, "group", nil, "hand over only these groups; 0 is the metadata (default: all)")
+			fs.UintSliceVar(&groups, "group", nil, "hand over only these consensus groups; 0 is the metadata (default: all)")
 		},
 		run: func(ctx context.Context, e *env, args []string) error { return stepDown(ctx, e, args[0], groups) },
 	}
@@ -77,7 +78,7 @@ func addressOf(ctx context.Context, e *env, m client.ClusterMetadata, name strin
 
 // printStepDown prints the outcome for each group.
 func (e *env) printStepDown(name string, stepped []client.SteppedDown) error {
-	all, t := []steppedDownView{}, table{{"Group", "Outcome", "Successor"}}
+	all, t := []steppedDownView{}, table{{consensusGroupColumn, "Outcome", "Successor"}}
 	kept := 0
 	for _, s := range stepped {
 		v, to := steppedDownView{Group: s.Group, Outcome: s.Outcome.String()}, "-"
@@ -87,14 +88,14 @@ func (e *env) printStepDown(name string, stepped []client.SteppedDown) error {
 			kept++
 		}
 		all = append(all, v)
-		t.add(v.Group, v.Outcome, to)
+		t.add(v.Group, inLeaderWords(v.Outcome), to)
 	}
 	if err := e.print(all, t); err != nil {
 		return err
 	}
-	e.say("%s has handed over %d groups.", name, len(stepped)-kept)
+	e.say("%s has handed over %s.", name, human.Count(uint64(len(stepped)-kept), "consensus group"))
 	if kept > 0 {
-		return fmt.Errorf("%w: %d of %d groups stay with %s; see galgo cluster status --groups", errStepDownIncomplete, kept, len(stepped), name)
+		return fmt.Errorf("%w: %d of %d consensus groups stay with %s; see galgo cluster status --groups", errStepDownIncomplete, kept, len(stepped), name)
 	}
 	return nil
 }

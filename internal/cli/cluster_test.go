@@ -82,7 +82,7 @@ func TestStatusShowsConsensusOnRequestAndInAPipe(t *testing.T) {
 				t.Errorf("with %q, want %q: %t; got\n%s%s", flags, detail, wantsDetails, r.stdout, r.stderr)
 			}
 		}
-		if strings.Contains(r.stdout, "Sees as leader") != (flags == "") {
+		if strings.Contains(r.stdout, "Not well") != (flags == "") {
 			t.Errorf("with %q: %s", flags, r.stdout)
 		}
 	}
@@ -96,9 +96,9 @@ func TestPartitionListAddsColumnsAtTheEndOfAPipe(t *testing.T) {
 	must(t, environ, "produce s.t only --partition 2")
 	must(t, environ, "topic trim s.t --partition 2 --offset end")
 	for flags, want := range map[string]string{
-		"": `Current Offset Size \(B\) Messages Primary Replicas End Offset 0 \S+ \d 1 \d+ 2 galgo-node galgo-node 2 1 \S+ \d 0 0 0 galgo-node galgo-node 0 ` +
+		"": `Current Offset Size \(B\) Messages Leader Replicas End Offset 0 \S+ \d 1 \d+ 2 galgo-node galgo-node 2 1 \S+ \d 0 0 0 galgo-node galgo-node 0 ` +
 			`2 \S+ \d 0 \d+ 0 galgo-node galgo-node 1$`,
-		"-o words": `Segments End Offset Size Messages Primary Replicas 0 .* \d 2 \d+ B 2 galgo-node galgo-node 1 `,
+		"-o words": `Segments End Offset Size Messages Leader Replicas 0 .* \d 2 \d+ B 2 galgo-node galgo-node 1 `,
 	} {
 		got := strings.Join(strings.Fields(must(t, environ, "partition list s.t "+flags).stdout), " ")
 		if !regexp.MustCompile(want).MatchString(got) {

@@ -72,6 +72,6 @@ func TestSeekOfAWholeGroupLeavesOutAnUnusedCopy(t *testing.T) {
 		time.Sleep(20 * time.Millisecond)
 	}
 	for _, flags := range []string{"", "--all-topics"} {
-		r.expect("--timeout 5s group seek billing --to end "+flags, ExitOK, "shop.copy is left out", "of topic orders")
+		r.expect("--timeout 5s group seek billing --to end "+flags, ExitOK, "shop.copy is left out", "of topic shop.orders")
 	}
 }

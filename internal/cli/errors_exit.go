@@ -119,7 +119,7 @@ func isCertificate(err error) bool {
 
 // reportError prints the error, and what to do next if that is known.
 func (e *env) reportError(err error) {
-	fmt.Fprintf(e.program.Stderr, "galgo: %s\n", escape.Lines(err.Error()))
+	fmt.Fprintf(e.program.Stderr, "galgo: %s\n", escape.Lines(withoutCodeNames(err.Error())))
 	for _, hint := range hintsFor(err) {
 		fmt.Fprintln(e.program.Stderr, escape.Lines(hint))
 	}

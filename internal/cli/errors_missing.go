@@ -20,12 +20,12 @@ func nameMissing(ctx context.Context, c *client.Client, err error, path ...galgo
 		if _, err := c.Stream(ctx, path[0]); isMissing(err) {
 			return missing(galgo.CodeStreamIDNotFound, "stream", path[0])
 		}
-		return missing(code, "topic", path[1], "stream", path[0])
+		return galgo.Errorf(code, "there is no topic %s", topicLabel(path[0], path[1]))
 	case code == galgo.CodeConsumerGroupIDNotFound && len(path) > 2:
 		if _, err := c.Topic(ctx, path[0], path[1]); isMissing(err) {
 			return nameMissing(ctx, c, err, path[:2]...)
 		}
-		return missing(code, "consumer group", path[2], "topic", path[1], "stream", path[0])
+		return galgo.Errorf(code, "there is no consumer group %s of topic %s", argumentFor(path[2]), topicLabel(path[0], path[1]))
 	}
 	return err
 }
@@ -56,7 +56,7 @@ func (p partitionRef) noPartition(partitions uint32) error {
 	if partitions > 0 {
 		has = partitionRange(0, partitions)
 	}
-	return galgo.Errorf(galgo.CodePartitionNotFound, "there is no partition %d of topic %s of stream %s, which has %s", p.partition, argumentFor(p.topic), argumentFor(p.stream), has)
+	return galgo.Errorf(galgo.CodePartitionNotFound, "there is no partition %d of topic %s, which has %s", p.partition, topicLabel(p.stream, p.topic), has)
 }
 
 // missing returns the error for an object that does not exist. path has its kind and identifier,

@@ -115,7 +115,7 @@ func groupDelete(ctx context.Context, e *env, yes bool, args []string) error {
 	return e.onGroup(ctx, args, func(limited context.Context, c *client.Client, stream, topic, group galgo.Identifier) error {
 		loss := func(ctx context.Context) (string, error) {
 			d, err := c.ConsumerGroup(ctx, stream, topic, group)
-			return fmt.Sprintf("consumer group %s of topic %s of stream %s and its stored offsets", escape.Text(d.Name), argumentFor(topic), argumentFor(stream)), err
+			return fmt.Sprintf("consumer group %s of topic %s and its offsets", escape.Text(d.Name), findTopicLabel(ctx, c, stream, topic)), err
 		}
 		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
 			err := refuseRunningGroup(ctx, c, argumentFor(group), groupPart{stream: stream, topic: topic, group: group})
@@ -125,7 +125,7 @@ func groupDelete(ctx context.Context, e *env, yes bool, args []string) error {
 			if err != nil {
 				return err
 			}
-			e.say("Consumer group %s of topic %s of stream %s is deleted.", argumentFor(group), argumentFor(topic), argumentFor(stream))
+			e.say("Consumer group %s of topic %s is deleted.", argumentFor(group), findTopicLabel(ctx, c, stream, topic))
 			return nil
 		})
 	})

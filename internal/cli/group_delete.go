@@ -45,7 +45,7 @@ func deleteWholeGroup(ctx context.Context, e *env, yes, allTopics bool, name str
 			return errSeveralGroups(name, parts)
 		}
 		loss := func(context.Context) (string, error) {
-			return fmt.Sprintf("consumer group %s and its stored offsets in %s", escape.Text(name), strings.Join(topicNames(parts), ", ")), nil
+			return fmt.Sprintf("consumer group %s and its offsets in %s", escape.Text(name), strings.Join(topicNames(parts), ", ")), nil
 		}
 		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
 			err := refuseRunningGroup(ctx, c, escape.Text(name), parts...)

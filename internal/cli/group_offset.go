@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 
 	"galgo"
 	"galgo/client"
@@ -13,9 +14,9 @@ func offsetCommand() *command {
 		use: "offset", short: "Offsets of consumers", connects: true,
 		subs: []*command{
 			offsetListCommand(),
-			offsetSubcommand("get CONSUMER STREAM TOPIC PARTITION", "Show the stored offset of a consumer", 4, offsetGet),
-			offsetSubcommand("set CONSUMER STREAM TOPIC PARTITION OFFSET", "Store the offset of a consumer", 5, offsetSet),
-			offsetSubcommand("delete CONSUMER STREAM TOPIC PARTITION", "Delete the stored offset of a consumer", 4, offsetDelete),
+			offsetSubcommand("get CONSUMER STREAM TOPIC PARTITION", "Show the next offset of a consumer", 4, offsetGet),
+			offsetSubcommand("set CONSUMER STREAM TOPIC PARTITION OFFSET", "Make a consumer go on after an offset", 5, offsetSet),
+			offsetSubcommand("delete CONSUMER STREAM TOPIC PARTITION", "Delete the offset of a consumer", 4, offsetDelete),
 		},
 	}
 }
@@ -81,7 +82,8 @@ func offsetGet(ctx context.Context, e *env, p offsetTarget, args []string) error
 			return err
 		}
 		if !found {
-			return galgo.Errorf(galgo.CodeConsumerOffsetNotFound, "%v has no offset stored in partition %d of topic %v of stream %v", p.consumer, p.partition, p.topic, p.stream)
+			err = galgo.Errorf(galgo.CodeConsumerOffsetNotFound, "%v has no offset stored in partition %d of topic %s", p.consumer, p.partition, findTopicLabel(ctx, c, p.stream, p.topic))
+			return withHint(err, "galgo group get shows the next offsets of a group, and galgo offset list all that a topic has.")
 		}
 		lag, err := at.count(ctx, client.OffsetRange{Partition: p.partition, From: next.Offset, To: next.End})
 		if err != nil {
@@ -94,11 +96,23 @@ func offsetGet(ctx context.Context, e *env, p offsetTarget, args []string) error
 			Stored    uint64 `json:"stored_offset"`
 			Lag       uint64 `json:"lag"`
 			AtMost    bool   `json:"lag_at_most,omitempty"`
-		}{p.consumer.ID.String(), o.PartitionID, max(next.End, 1) - 1, o.Stored, lag[0].Messages, lag[0].AtMost}
-		t := table{{"Consumer", "Partition", "Current Offset", "Stored Offset", "Lag"}}
-		t.add(v.Consumer, v.Partition, v.Current, v.Stored, lagCell(client.Backlog{Lag: &v.Lag, AtMost: v.AtMost}))
-		return e.print(v, t)
+			Next      uint64 `json:"next_offset"`
+		}{p.consumer.ID.String(), o.PartitionID, max(next.End, 1) - 1, o.Stored, lag[0].Messages, lag[0].AtMost, o.Stored + 1}
+		t := table{{"Consumer", "Partition", dualCell{"Current Offset", "End Offset"}, dualCell{"Stored Offset", "Next Offset"}, "Lag", "Next Offset"}}
+		t.add(v.Consumer, v.Partition, dualCell{fmt.Sprint(v.Current), fmt.Sprint(next.End)}, offsetCell(v.Stored), lagCell(client.Backlog{Lag: &v.Lag, AtMost: v.AtMost}), v.Next)
+		return e.print(v, withoutRepeatedOffset(e, t))
 	})
+}
+
+// offsetCell shows people the next offset, as groups and the console do. Scripts rely on the one before it, which Iggy's protocol stores.
+func offsetCell(stored uint64) dualCell { return dualCell{fmt.Sprint(stored), fmt.Sprint(stored + 1)} }
+
+// withoutRepeatedOffset drops the last column for people. It gives scripts the next offset too.
+func withoutRepeatedOffset(e *env, t table) table {
+	for i := 0; i < len(t) && e.humanized(); i++ {
+		t[i] = t[i][:len(t[i])-1]
+	}
+	return t
 }
 
 // write calls do, which writes the offset. A group's offset can only be written while the group has
@@ -122,7 +136,7 @@ func offsetSet(ctx context.Context, e *env, p offsetTarget, args []string) error
 		if err != nil {
 			return err
 		}
-		e.say("The offset of %v is %d.", p.consumer, offset)
+		e.say("The next offset of %v is %d.", p.consumer, offset+1)
 		sayWhoMayCommit(e, p.consumer)
 		return nil
 	})

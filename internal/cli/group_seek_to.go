@@ -32,7 +32,7 @@ func parseSeekTo(s string) (f seekFlags, err error) {
 			f.timestamp = strings.TrimPrefix(s, "-")
 		}
 		if _, err := parseWhen("--to", f.timestamp, time.Now()); err != nil {
-			return f, usagef(`--to %q: want start, end, an offset such as 17, a distance from the current offset such as -100 or +100, or a time such as yesterday, "1h ago" or "2026-01-31 12:00"`, s)
+			return f, usagef(`--to %q: want start, end, an offset such as 17, a distance from the next offset such as -100 or +100, or a time such as yesterday, "1h ago" or "2026-01-31 12:00"`, s)
 		}
 	case s[0] == '-' || s[0] == '+':
 		f.by = s
@@ -102,7 +102,7 @@ func (e *env) partsInTopics(ctx context.Context, c *client.Client, name string, 
 	parts = slices.DeleteFunc(parts, func(p groupPart) bool { return len(topics) > 0 && !slices.Contains(topics, p.topicName) })
 	if len(parts) == 1 {
 		p := parts[0]
-		e.say("Group %s of topic %s of stream %s:", escape.Text(name), escape.Text(p.topic.Name), escape.Text(p.stream.Name))
+		e.say("Group %s of topic %s:", escape.Text(name), p.topicName)
 	}
 	return parts, nil
 }

@@ -141,7 +141,7 @@ func TestDigitsThatNameOneThing(t *testing.T) {
 	}
 	must(t, environ, "stream create 1") // its id is 1 too
 	must(t, environ, "stream delete 1")
-	wantExit(t, environ, "topic delete 2024 7", ExitOK, "Topic name:7 of stream name:2024 is deleted.")
+	wantExit(t, environ, "topic delete 2024 7", ExitOK, "Topic 2024.7 is deleted.")
 	must(t, environ, "stream delete 0")
 }
 
@@ -155,23 +155,23 @@ func TestMissingThingsAreNamed(t *testing.T) {
 		"topic list ordres -o json":             "there is no stream ordres",
 		"topic list 7":                          "there is no stream 7",
 		"topic get ordres x":                    "there is no stream ordres",
-		"topic get shop x":                      "there is no topic x of stream shop",
+		"topic get shop x":                      "there is no topic shop.x",
 		"topic create ordres x 1":               "there is no stream ordres",
 		"topic delete ordres x":                 "there is no stream ordres",
-		"topic purge shop name:7":               "there is no topic name:7 of stream shop",
+		"topic purge shop name:7":               "there is no topic shop.7",
 		"partition list ordres x -o json":       "there is no stream ordres",
-		"partition list shop x -o json":         "there is no topic x of stream shop",
+		"partition list shop x -o json":         "there is no topic shop.x",
 		"group list ordres x -o json":           "there is no stream ordres",
-		"group list shop x -o json":             "there is no topic x of stream shop",
+		"group list shop x -o json":             "there is no topic shop.x",
 		"group get ordres x y":                  "there is no stream ordres",
-		"group get shop x y":                    "there is no topic x of stream shop",
-		"group get shop invoices y":             "there is no consumer group y of topic invoices of stream shop",
-		"group delete shop invoices y":          "there is no consumer group y of topic invoices of stream shop",
+		"group get shop x y":                    "there is no topic shop.x",
+		"group get shop invoices y":             "there is no consumer group y of topic shop.invoices",
+		"group delete shop invoices y":          "there is no consumer group y of topic shop.invoices",
 		"stream get ordres":                     "there is no stream ordres",
 		"user get nobody":                       "there is no user nobody",
 		"user delete nobody":                    "there is no user nobody",
-		"segment delete shop x 0 1":             "there is no topic x of stream shop",
-		"segment delete shop invoices 9 1":      "there is no partition 9 of topic invoices of stream shop, which has partition 0",
+		"segment delete shop x 0 1":             "there is no topic shop.x",
+		"segment delete shop invoices 9 1":      "there is no partition 9 of topic shop.invoices, which has partition 0",
 		"tail ordres x":                         "there is no stream ordres",
 		"group lag ordres x":                    "there is no stream ordres",
 		"group lag shop invoices y":             "there is no consumer group y of",
@@ -179,10 +179,10 @@ func TestMissingThingsAreNamed(t *testing.T) {
 		"message poll shop invoices 9 -f":       "there is no partition 9",
 		"message poll shop invoices -g y":       "there is no consumer group y of",
 		"offset get c ordres x 0":               "there is no stream ordres",
-		"offset set c shop x 0 0":               "there is no topic x of stream shop",
+		"offset set c shop x 0 0":               "there is no topic shop.x",
 		"offset get -k group y shop invoices 0": "there is no consumer group y of",
 		"topic export ordres x":                 "there is no stream ordres",
-		"topic import shop x --resume":          "there is no topic x of stream shop",
+		"topic import shop x --resume":          "there is no topic shop.x",
 		"pat delete name:x":                     "there is no token name:x",
 	} {
 		r := run(strings.Fields(line), environ, "")
@@ -192,7 +192,7 @@ func TestMissingThingsAreNamed(t *testing.T) {
 	}
 	wantExit(t, environ, "partition delete shop invoices 9", ExitError, "COUNT is how many")
 	wantExit(t, environ, "message send ordres x hello", ExitNotFound, "there is no stream ordres")
-	wantExit(t, environ, "message send shop x --partition-id 0 hello", ExitNotFound, "there is no topic x of")
+	wantExit(t, environ, "message send shop x --partition-id 0 hello", ExitNotFound, "there is no topic shop.x")
 	wantExit(t, environ, "message send shop invoices --partition-id 9 hello", ExitNotFound, "there is no partition 9")
 	if r := must(t, environ, "group list shop invoices -o json"); r.stdout != "[]\n" {
 		t.Errorf("a topic without groups lists %q", r.stdout)

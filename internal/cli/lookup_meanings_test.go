@@ -109,7 +109,7 @@ func TestANameWithTwoMeaningsIsRefused(t *testing.T) {
 		wantExit(t, environ, line, ExitUsage, spellings...)
 	}
 	wantExit(t, environ, "user grant app poll_messages a.*", ExitOK, "on stream a: poll_messages")
-	wantExit(t, environ, "user grant app -s kafka#a:s_msg", ExitOK, "on topic a of stream kafka: send_messages")
+	wantExit(t, environ, "user grant app -s kafka#a:s_msg", ExitOK, "on topic a: send_messages")
 	wantExit(t, environ, "user grant app -s a:r_top#b:r_top", ExitOK, "on stream a: read_topics")
 	wantOutput(t, environ, "group lag a.*", "a b g 0 1", "a b.c g 0 1")
 	wantOutput(t, environ, "topic list a.*", " b ", " b.c ")

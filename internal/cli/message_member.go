@@ -42,8 +42,9 @@ func whileIdle(ctx context.Context, c *client.Client, stream, topic, group galgo
 			return err
 		}
 		if others := len(d.Members) - members; others > 0 {
-			return fmt.Errorf("consumer group %s of topic %v of stream %v has members (%d), which would keep their positions: stop them and try again; galgo group get %v %v %v shows them",
-				d.Name, topic, stream, others, stream, topic, group)
+			name := findTopicLabel(ctx, c, stream, topic)
+			return fmt.Errorf("consumer group %s of topic %s has members (%d), which would keep their positions: stop them and try again; galgo group get %s %s shows them",
+				d.Name, name, others, name, shellWord(argumentFor(group)))
 		}
 		return nil
 	}

@@ -155,7 +155,7 @@ func inspectWALCommand() *command {
 }
 
 func inspectWALRecords(ctx context.Context, in *inspect.Inspector) (any, table, error) {
-	all, t := []inspect.LogRecord{}, table{{"Position", "Kind", "Group", "Op", "View", "Operation", "Bytes", "Problem"}}
+	all, t := []inspect.LogRecord{}, table{{"Position", "Kind", consensusGroupColumn, "Op", "View", "Operation", "Bytes", "Problem"}}
 	_, err := in.WAL(ctx, func(r inspect.LogRecord) {
 		all = append(all, r)
 		t.add(r.Position, r.Kind, r.Group, r.Op, r.View, r.Operation, numberCell(uint64(r.Bytes)), r.Problem)

@@ -15,11 +15,11 @@ import (
 
 func trustCommand() *command {
 	return &command{
-		use: "trust DIRECTORY GROUP", short: "Mark a stopped node's state of a diverged group as authoritative", args: exactly(2),
+		use: "trust DIRECTORY GROUP", short: "Mark a stopped node's state of a diverged consensus group as authoritative", args: exactly(2),
 		long: `Mark a stopped node's state of a group as authoritative. This is the last resort when the replicas
 have diverged and no majority agrees. First start the nodes that are down, and restart the others one
 at a time: a start rebuilds the state from disk. GROUP is the number in the log; 0 is the metadata.
-Run this on one node only, as the server's user, and start that node. It serves the group again, and
+Run this on one node only, as the server's user, and start that node. It serves that state again, and
 diverged replicas replace their state with this node's. A majority still overrules it.
 
 A node that is still joining has no vote. If it is alone in its dispute, and the restarts do not help,
@@ -32,9 +32,9 @@ even if that was the right one.`,
 				return usagef("GROUP is a number, 0 for the metadata; got %q", args[1])
 			}
 			if err := trust(args[0], vsr.GroupID(group)); err != nil {
-				return fmt.Errorf("trust group %d in %s: %w", group, args[0], err)
+				return fmt.Errorf("trust consensus group %d in %s: %w", group, args[0], err)
 			}
-			e.say("The state of group %d in %s is trusted. Start the node.", group, args[0])
+			e.say("The state of consensus group %d in %s is trusted. Start the node.", group, args[0])
 			return nil
 		},
 	}

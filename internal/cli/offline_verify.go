@@ -57,7 +57,7 @@ func (e *env) printReport(r *verify.Report) error {
 		}
 		e.say("%s: %s, view %d, metadata up to op %d, %s, %s in %s", d.Name, owner, d.View, d.Op, human.Count(uint64(d.Groups), "partition"), human.Count(d.Messages, "message"), human.Size(d.Bytes))
 	}
-	t := table{{"Group", "Stream", "Topic", "Partition", "Op", "Held by", "Messages", dualCell{"Bytes", "Size"}, "Verdict"}}
+	t := table{{consensusGroupColumn, "Stream", "Topic", "Partition", "Op", "Held by", "Messages", dualCell{"Bytes", "Size"}, "Verdict"}}
 	for _, g := range r.Groups {
 		held := fmt.Sprintf("%d of %d", g.Held, g.Of)
 		if g.Group == 0 {

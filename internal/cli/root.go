@@ -13,8 +13,8 @@ func rootCommand() *command {
 	return &command{
 		use:   rootUse,
 		short: "A message-streaming server and its tools",
-		long: `galgo is a message-streaming server: streams, topics, partitions, consumer
-groups. This program is the server and everything to work with it:
+		long: `galgo is a message-streaming server for Kafka's clients, with topics, consumer
+groups and job queues. This program is the server and everything to work with it:
 
   galgo dev
   galgo topic create shop.orders
@@ -25,12 +25,12 @@ Exit status: 0 done, 1 failed, 2 wrong usage, 3 not found, 4 denied,
 5 no connection, 6 outcome unknown, 7 exists already, 130 interrupted.`,
 		subs: slices.Concat(
 			grouped(groupRun, devCommand(), serverCommand(), configCommand(), demoCommand()),
-			grouped(groupMessages, produceCommand(), withTopicPatterns(consumeCommand()), workCommand(), messageCommand(), tailCommand()),
+			grouped(groupMessages, produceCommand(), withTopicPatterns(consumeCommand()), workCommand()),
 			grouped(groupTopics, streamCommand(), topicCommand(), schemaCommand(), partitionCommand(), segmentCommand(), groupCommand(), queueCommand(), offsetCommand(), transactionCommand(), optionsCommand()),
 			grouped(groupAccess, userCommand(), aclCommand(), tokenCommand(), auditCommand(), loginCommand(), logoutCommand(), sessionCommand(), contextCommand(), meCommand()),
 			grouped(groupCluster, healthCommand(), pingCommand(), statsCommand(), clientCommand(), clusterCommand(), nodeCommand(), backupCommand(), restoreCommand(), storeCommand(), mirrorCommand()),
 			grouped(groupRepair, snapshotCommand(), inspectCommand(), verifyCommand(), trustCommand()),
-			grouped(groupOther, mcpCommand(), benchCommand(), simCommand(), versionCommand(), sleepCommand()),
+			grouped(groupOther, messageCommand(), tailCommand(), mcpCommand(), benchCommand(), simCommand(), versionCommand(), sleepCommand()),
 		),
 	}
 }

@@ -15,7 +15,7 @@ func demoCommand() *command {
 	var flags *flagSet
 	return &command{
 		use: "demo", short: "Run a local cluster under load, and kill its nodes or grow it", args: exactly(0),
-		long: `Run a cluster of local processes with producers and consumers, and kill its primary
+		long: `Run a cluster of local processes with producers and consumers, and kill its leader
 repeatedly. Every message is numbered and read back, and at the end the files of all
 nodes are verified and compared. The exit status is 0 only if no acknowledged message
 was lost, duplicated or reordered, on any node or disk.
@@ -28,7 +28,7 @@ each disk has, and fails unless that is about half with six nodes.`,
 			flags = fs
 			fs.StringVar(&scenario, "scenario", "failover", "failover or grow")
 			spanVar(fs, &d.Duration, "duration", time.Minute, "how long to run")
-			spanVar(fs, &d.KillInterval, "every", 5*time.Second, "how often the primary is killed")
+			spanVar(fs, &d.KillInterval, "every", 5*time.Second, "how often the leader is killed")
 			fs.IntVar(&d.Nodes, "nodes", 3, "nodes of the cluster: 3, 5 or 7")
 			fs.StringVar(&d.Dir, "dir", "", "directory for data and logs, which is kept (default: a temporary directory, removed on success)")
 		},
@@ -82,7 +82,7 @@ func runDemo(ctx context.Context, e *env, cfg demo.Config) (err error) {
 		Pause         float64   `json:"longest_pause_seconds"`
 		DiskFractions []float64 `json:"disk_fractions,omitempty"`
 	}{r.Nodes, r.Acknowledged, r.Read, &r.Kills, nil, r.LongestPause.Seconds(), r.DiskFractions}
-	killed := "Primary killed"
+	killed := "Leader killed"
 	if cfg.Grow {
 		v.PrimaryKills, v.Kills, killed = nil, &r.Kills, "Killed during moves"
 	}

@@ -252,5 +252,5 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 }
 
 func topicPurge(ctx context.Context, e *env, yes bool, args []string) error {
-	return e.confirmOnTopic(ctx, yes, args, onlyContent, "Topic %s of stream %s is empty.", (*client.Client).PurgeTopic)
+	return e.confirmOnTopic(ctx, yes, args, onlyContent, "Topic %s is empty.", (*client.Client).PurgeTopic)
 }

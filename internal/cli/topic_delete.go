@@ -46,7 +46,7 @@ func topicDelete(ctx context.Context, e *env, yes, ifExists bool, args []string)
 	if args, err = e.splitTopicArgument(ctx, &command{use: "delete " + streamAndTopic, args: exactly(2)}, args); err != nil {
 		return err
 	}
-	err = e.confirmOnTopic(ctx, yes, args, "", "Topic %s of stream %s is deleted.", (*client.Client).DeleteTopic)
+	err = e.confirmOnTopic(ctx, yes, args, "", "Topic %s is deleted.", (*client.Client).DeleteTopic)
 	if code, _ := galgo.CodeOf(err); code == galgo.CodeStreamIDNotFound && e.fullName == "" {
 		const hint = "To delete two topics, write --topic before each."
 		if ifExists { // Success would hide that two topics were meant.

@@ -35,7 +35,7 @@ func TestOnePollThatHoldsSegmentsIsNamed(t *testing.T) {
 	}
 	must(t, environ, "message poll orders small 0 --next --auto-commit -m 1")
 	r := must(t, environ, "segment delete orders small 0 5 --yes")
-	if !strings.Contains(r.stderr, "Deleted 0 segments") || !strings.Contains(r.stderr, "consumer 1 is at offset 0") {
+	if !strings.Contains(r.stderr, "Deleted 0 segments") || !strings.Contains(r.stderr, "next offset of consumer 1 is 1") {
 		t.Errorf("the consumer that holds the segments is not named: %s", r.stderr)
 	}
 }

@@ -36,7 +36,7 @@ detect a truncated export. The command stores no offsets and joins no group.
 An export of a compacted topic may include later messages, so that it lacks no key.
 
 After any interruption, --resume completes the FILE.`,
-		example:  "  galgo topic export orders events events.ndjson\n  galgo topic export orders events | gzip > events.ndjson.gz",
+		example:  "  galgo topic export shop.orders orders.ndjson\n  galgo topic export shop.orders | gzip > orders.ndjson.gz",
 		args:     between(2, 3),
 		connects: true,
 		flags: func(fs *flagSet) {

@@ -34,7 +34,7 @@ func topicImportCommand() *command {
 	return &command{
 		use: "import STREAM TOPIC [FILE]", short: "Send the messages of an export to a topic",
 		long: `Send the messages of FILE, or of stdin, to a topic: what galgo topic export writes, an
-export of the console, or what consume, message poll and tail print with --output
+export of the console, or what galgo consume prints with --output
 json. They keep their partition, order, id, origin time, key, payload and headers.
 It also reads the JSON of rpk topic consume and of kcat -J.
 With --by-key the key chooses the partition instead, as in galgo produce.
@@ -46,7 +46,7 @@ hashed and not sent must fit its partitions.
 
 After any interruption, run it again with --resume and the same input. It reads
 what the topic has, and sends the rest.`,
-		example:  "  galgo topic import orders copy events.ndjson\n  gunzip < events.ndjson.gz | galgo topic import orders copy --resume",
+		example:  "  galgo topic import shop.copy orders.ndjson\n  gunzip < orders.ndjson.gz | galgo topic import shop.copy --resume",
 		args:     between(2, 3),
 		connects: true,
 		flags: func(fs *flagSet) {
@@ -162,7 +162,7 @@ func (m *importer) open(ctx context.Context) error {
 		case m.append:
 			stored.next = r.End
 		case !m.resume && r.End > 0:
-			return fmt.Errorf("topic %s has been written to: --resume completes an import of this input, --append adds all of it", argumentFor(m.topic.topic))
+			return fmt.Errorf("topic %s has been written to: --resume completes an import of this input, --append adds all of it", ref.Name)
 		}
 		if stored.next > r.End {
 			return fmt.Errorf("--from-offsets: partition %d ends before offset %d; was it purged?", i, stored.next)

@@ -76,7 +76,7 @@ func partitionTable(e *env, d client.TopicDetails, views []partitionView, ends m
 	const offsetColumn = 3
 	t, incomplete := table{{"ID", "Created", "Segments", "End Offset", inBytes("Size"), "Messages"}}, isIncomplete(d.Topic)
 	if withNodes {
-		t[0] = append(t[0], "Primary", "Replicas")
+		t[0] = append(t[0], "Leader", "Replicas")
 	}
 	if !e.humanized() {
 		t[0] = append(t[0], t[0][offsetColumn])
@@ -141,7 +141,7 @@ func partitionCreate(ctx context.Context, e *env, yes bool, args []string) error
 	if err != nil {
 		return err
 	}
-	done := "Topic %s of stream %s has " + human.Count(uint64(n), "more partition") + "."
+	done := "Topic %s has " + human.Count(uint64(n), "more partition") + "."
 	if n > 0 {
 		done += "\n" + keysMove
 	}
@@ -156,7 +156,7 @@ func partitionCreate(ctx context.Context, e *env, yes bool, args []string) error
 		return change.confirm(ctx, limited, yes, effect, func(ctx context.Context) error {
 			err := c.CreatePartitions(ctx, stream, topic, n)
 			if err == nil {
-				e.say(done, argumentFor(topic), argumentFor(stream))
+				e.say(done, findTopicLabel(ctx, c, stream, topic))
 			}
 			code, _ := galgo.CodeOf(err)
 			if code == galgo.CodeTooManyPartitions {
@@ -185,7 +185,7 @@ func partitionDelete(ctx context.Context, e *env, yes bool, args []string) error
 			if d, err := c.Topic(ctx, stream, topic); err == nil && n > 0 {
 				which = ": " + partitionRange(d.PartitionsCount, n)
 			}
-			e.say("Topic %s of stream %s has %d fewer partitions%s.", argumentFor(topic), argumentFor(stream), n, which)
+			e.say("Topic %s has %d fewer partitions%s.", findTopicLabel(ctx, c, stream, topic), n, which)
 			return nil
 		})
 	})
@@ -207,7 +207,7 @@ func lastPartitions(ctx context.Context, e *env, c *client.Client, stream, topic
 		messages += p.MessagesCount
 		size += p.Size
 	}
-	return fmt.Sprintf("the last %d of %s of %s, %s: %s, %s", n, human.Count(uint64(all), "partition"), topicIn(ctx, c, stream, d),
+	return fmt.Sprintf("the last %d of %s of %s, %s: %s, %s", n, human.Count(uint64(all), "partition"), "topic "+findTopicLabel(ctx, c, stream, topic),
 		partitionRange(all-n, n), human.Count(messages, "message"), human.Size(size)), nil
 }
 
@@ -257,7 +257,7 @@ func oldestSegments(ctx context.Context, c *client.Client, stream, topic galgo.I
 	for _, p := range d.Partitions {
 		if p.ID == partition {
 			return fmt.Sprintf("up to %s, the oldest, of partition %d of %s, which has %s with %s, %s", human.Count(uint64(n), "sealed segment"), partition,
-				topicIn(ctx, c, stream, d), human.Count(uint64(p.SegmentsCount), "segment"), human.Count(p.MessagesCount, "message"), human.Size(p.Size)), nil
+				"topic "+findTopicLabel(ctx, c, stream, topic), human.Count(uint64(p.SegmentsCount), "segment"), human.Count(p.MessagesCount, "message"), human.Size(p.Size)), nil
 		}
 	}
 	return "", partitionRef{c, stream, topic, partition}.noPartition(d.PartitionsCount)
@@ -268,7 +268,7 @@ func withoutPrimary(views []partitionView) string {
 	var text strings.Builder
 	for i := range views {
 		if p := &views[i]; p.Primary == "" && len(p.Replicas) > 0 {
-			fmt.Fprintf(&text, "; partition %d, on %s, has no primary", p.ID, escape.Text(strings.Join(p.Replicas, ", ")))
+			fmt.Fprintf(&text, "; partition %d, on %s, has no leader", p.ID, escape.Text(strings.Join(p.Replicas, ", ")))
 		}
 	}
 	return text.String()

@@ -12,7 +12,7 @@ func partitionMoveCommand() *command {
 	var m client.PartitionMove
 	return &command{
 		use: "move STREAM TOPIC PARTITION [NODE...]", short: "Move a partition to other nodes", args: atLeast(3), connects: true,
-		long: `Move a partition to the named nodes, of which the first is its preferred primary.
+		long: `Move a partition to the named nodes, of which the first is its preferred leader.
 If they are fewer than the topic's replicas, current ones make up the rest. It
 does not wait: galgo cluster moves shows the progress.
 

@@ -47,8 +47,8 @@ func addCompaction(t *table, c *client.TopicCompaction) {
 
 func offsetListCommand() *command {
 	return &command{
-		use: "list STREAM TOPIC", short: "List the stored offsets of a topic",
-		long: `List the stored offsets of all consumers and groups of a topic. Held is the data that
+		use: "list STREAM TOPIC", short: "List the next offsets of the consumers of a topic",
+		long: `List the next offsets of all consumers and groups of a topic. Held is the data that
 is kept beyond the topic's retention because it is unread. A single consumer is shown
 as a number, which the other commands accept in place of its name.`,
 		args: exactly(2), connects: true, run: offsetList,
@@ -61,18 +61,18 @@ func offsetList(ctx context.Context, e *env, args []string) error {
 		if err != nil {
 			return err
 		}
-		t := table{{"Kind", "Consumer", "Partition", "Stored Offset", "Lag", inBytes("Held")}}
+		t := table{{"Kind", "Consumer", "Partition", dualCell{"Stored Offset", "Next Offset"}, "Lag", inBytes("Held"), "Next Offset"}}
 		for _, o := range list.Offsets {
 			held := any(sizeCell(o.HeldBytes))
 			if o.Abandoned {
 				held = "abandoned"
 			}
-			t.add(o.Kind, o.Name, o.Partition, o.Stored, lagCell(client.Backlog{Lag: &o.Lag, AtMost: o.AtMost}), held)
+			t.add(o.Kind, o.Name, o.Partition, offsetCell(o.Stored), lagCell(client.Backlog{Lag: &o.Lag, AtMost: o.AtMost}), held, o.Stored+1)
 		}
 		if list.Omitted > 0 {
 			e.say("The server has left out %s.", human.Count(uint64(list.Omitted), "more offset"))
 		}
-		return e.print(list.Offsets, t)
+		return e.print(list.Offsets, withoutRepeatedOffset(e, t))
 	})
 }
 
@@ -100,8 +100,8 @@ func deleteSegments(ctx context.Context, e *env, p partitionRef, n uint32) error
 	if messages > 0 {
 		deleted = max(deleted, 1)
 	}
-	e.say("Deleted %s with %s from partition %d of topic %s of stream %s. It has %s left, %s.", human.Count(uint64(deleted), "segment"), human.Count(messages, "message"),
-		p.partition, argumentFor(p.topic), argumentFor(p.stream), human.Count(after.MessagesCount, "message"), human.Size(after.Size))
+	e.say("Deleted %s with %s from partition %d of topic %s. It has %s left, %s.", human.Count(uint64(deleted), "segment"), human.Count(messages, "message"),
+		p.partition, findTopicLabel(ctx, p.client, p.stream, p.topic), human.Count(after.MessagesCount, "message"), human.Size(after.Size))
 	switch {
 	case deleted >= n || after.MessagesCount == 0:
 	case after.SegmentsCount == 1:
@@ -128,7 +128,7 @@ func printSlowestConsumer(ctx context.Context, e *env, p partitionRef) error {
 		}
 	}
 	if last.Lag > 0 {
-		e.say("Segments with unread messages stay: %s %s is at offset %d. See galgo offset list and galgo offset delete.", last.Kind, escape.Text(last.Name), last.Stored)
+		e.say("Segments with unread messages stay: the next offset of %s %s is %d. See galgo offset list and galgo offset delete.", last.Kind, escape.Text(last.Name), last.Stored+1)
 	}
 	if ref, err := p.client.FindTopicIn(ctx, p.stream, p.topic); err == nil { // The deletion has succeeded, whatever happens here.
 		if queues, _ := p.client.Admin().Queues(ctx, ref.Name); len(queues) > 0 {

@@ -33,7 +33,7 @@ func TestHeldRetentionIsExplained(t *testing.T) {
 			t.Errorf("galgo %s: %s, want %s", line, r.stdout, want)
 		}
 	}
-	if r := must(t, environ, "segment delete orders small 0 1 --yes"); !strings.Contains(r.stderr, "Deleted 0 segments") || !strings.Contains(r.stderr, "consumer 7 is at offset 0") {
+	if r := must(t, environ, "segment delete orders small 0 1 --yes"); !strings.Contains(r.stderr, "Deleted 0 segments") || !strings.Contains(r.stderr, "next offset of consumer 7 is 1") {
 		t.Errorf("behind a consumer: %s", r.stderr)
 	}
 	if r := must(t, environ, "topic update orders small --retention 1s"); !strings.Contains(r.stderr, "consumer 7 is 20 messages behind") {

@@ -79,7 +79,7 @@ func (f *topicUpdate) run(ctx context.Context, e *env, args []string) error {
 			if partitions > ref.Partitions {
 				e.say("The topic has %d partitions. %s", partitions, keysMove)
 			}
-			e.say("Topic %s of stream %s is updated.", argumentFor(topic), argumentFor(stream))
+			e.say("Topic %s is updated.", ref.Name)
 		})
 	})
 }

@@ -101,7 +101,7 @@ func (b *Bench) readTopic(ctx context.Context) (err error) {
 		return err
 	}
 	if b.found.PartitionsCount == 0 {
-		return fmt.Errorf("topic %s of stream %s has no partitions", b.cfg.Topic, b.cfg.Stream)
+		return fmt.Errorf("topic %s.%s has no partitions", b.cfg.Stream, b.cfg.Topic)
 	}
 	if b.cfg.Balanced || b.cfg.Group {
 		b.cfg.Partitions = b.found.PartitionsCount

@@ -52,7 +52,7 @@ func runConsumer(ctx context.Context, b *Bench) (pools []*pool, err error) {
 	b.cfg.Partitions = b.found.PartitionsCount
 	b.cfg.Count = min(b.cfg.Count, b.found.MessagesCount)
 	if b.cfg.Count == 0 {
-		return nil, fmt.Errorf("topic %s of stream %s is empty: run galgo bench producer --keep first", b.cfg.Topic, b.cfg.Stream)
+		return nil, fmt.Errorf("topic %s.%s is empty: run galgo bench producer --keep first", b.cfg.Stream, b.cfg.Topic)
 	}
 	connections, err := b.connections(ctx, b.consumers())
 	defer closeClients(connections)

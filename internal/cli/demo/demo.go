@@ -173,7 +173,7 @@ func (d *demo) report(ctx context.Context) {
 			return
 		case <-tick.C:
 			acked, read, _ := d.counts()
-			d.event("acknowledged %d, read %d, primary killed %d times", acked, read, d.kills.Load())
+			d.event("acknowledged %d, read %d, leader killed %d times", acked, read, d.kills.Load())
 		}
 	}
 }
@@ -204,7 +204,7 @@ func (d *demo) killPrimaries(ctx context.Context, c *client.Client) error {
 		}
 		n.kill()
 		d.kills.Add(1)
-		d.event("%s, the primary, is killed", n.name)
+		d.event("%s, the leader, is killed", n.name)
 		sleep(ctx, downtime)
 		if err := n.start(); err != nil {
 			return err
