@@ -44,6 +44,9 @@ func (f jsonForm) line(w *messageline.Writer, m *readMessage) []byte {
 		w.Exported(m.Record, &m.stored)
 	}
 	w.AddDecoded(&m.decoded, messageline.Style{})
+	if f != formConsume { // That form has the bytes of a value in the member json, which an escape would change.
+		w.EscapeSeparators()
+	}
 	w.RawStr("\n")
 	return w.Buf
 }

@@ -81,6 +81,9 @@ func TestKafkaRecordsComeBackFromEveryExport(t *testing.T) {
 		if strings.Contains(export, "galgo.name") || strings.Contains(export, "galgo.time") {
 			t.Errorf("%s shows how a record is stored: %s", name, export)
 		}
+		if name != "console" && strings.Contains(export, "\u2028") {
+			t.Errorf("%s has a character at which some languages split lines: %s", name, export)
+		}
 		imported, sent, direct := name+"-imported", name+"-sent", name+"-direct"
 		for _, topic := range []string{imported, sent, direct} {
 			n.Topic(topic, 2)

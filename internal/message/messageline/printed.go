@@ -35,7 +35,7 @@ func (w *Writer) Printed(r *galgo.Record, m *galgo.Message) { w.printed(r, m, fa
 func (w *Writer) Exported(r *galgo.Record, m *galgo.Message) { w.printed(r, m, true) }
 
 func (w *Writer) printed(r *galgo.Record, m *galgo.Message, isExport bool) {
-	start, headers, origin := len(w.Buf), PrintedHeaders(r, m), r.Time
+	headers, origin := PrintedHeaders(r, m), r.Time
 	isStored := isExport && (!haveText(r.Headers) || len(r.Key) > headerTextMax || slices.ContainsFunc(headers, mayBeMisread))
 	if isStored {
 		origin = record.TimeOf(m.Timestamp) // Any other time of the record is in the stored headers.
@@ -62,7 +62,6 @@ func (w *Writer) printed(r *galgo.Record, m *galgo.Message, isExport bool) {
 		w.base64(`,"headers_base64":`, m.UserHeaders)
 	}
 	w.RawStr("}")
-	w.escapeSeparators(start)
 }
 
 // mayBeMisread reports whether the text of a header may not give its bytes back, as that of a key that is no string.
@@ -139,12 +138,11 @@ func (w *Writer) printedHeaders(all []PrintedHeader) {
 	w.EndArray()
 }
 
-// escapeSeparators escapes U+2028 and U+2029 from a position on, because some languages split lines at them.
-func (w *Writer) escapeSeparators(start int) {
-	line := w.Buf[start:]
-	if bytes.Contains(line, []byte("\xe2\x80")) {
-		line = bytes.ReplaceAll(line, []byte("\u2028"), []byte(`\u2028`))
-		w.Buf = append(w.Buf[:start], bytes.ReplaceAll(line, []byte("\u2029"), []byte(`\u2029`))...)
+// EscapeSeparators escapes U+2028 and U+2029 in what was written, because some languages split lines at them.
+func (w *Writer) EscapeSeparators() {
+	if bytes.Contains(w.Buf, []byte("\xe2\x80")) {
+		escaped := bytes.ReplaceAll(w.Buf, []byte("\u2028"), []byte(`\u2028`))
+		w.Buf = append(w.Buf[:0], bytes.ReplaceAll(escaped, []byte("\u2029"), []byte(`\u2029`))...)
 	}
 }
 
