@@ -221,9 +221,20 @@ func (l *chaosLoad) consume(c *client.Client, member int) {
 	}
 }
 
-// consumeSome reads a number of records. With manual commits, it commits after every so many.
+// consumeSome reads a number of records. With manual commits, it commits after every so many, and before it waits,
+// because the group must have committed all when the load has ended.
 func (l *chaosLoad) consumeSome(c *client.Client, cfg client.ReaderConfig, member, records, every int) (err error) {
-	k, err := client.NewReader(c, cfg)
+	var k *client.Reader
+	cfg.OnIdle = func() {
+		if !cfg.ManualCommit {
+			return
+		}
+		err := k.Commit(l.done)
+		if err != nil {
+			l.fail(l.done, "member %d of the group, before a wait: %v", member, err)
+		}
+	}
+	k, err = client.NewReader(c, cfg)
 	if err != nil {
 		return err
 	}
