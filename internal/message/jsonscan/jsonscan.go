@@ -1,4 +1,4 @@
-// Package jsonscan examines JSON text without decoding it, and without allocating.
+// Package jsonscan examines JSON text without decoding it. Only an Index allocates.
 package jsonscan
 
 import (
