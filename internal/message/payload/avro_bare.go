@@ -1,14 +1,10 @@
 package payload
 
-import (
-	"encoding/binary"
-
-	"github.com/twmb/avro/atype"
-)
+import "encoding/binary"
 
 // isBare reports whether a value that names its schema lacks the length which Avro has before bytes. Confluent's serializers
 // leave it out if the whole schema is of that type.
-func (s *avroSchema) isBare() bool { return s.root.Kind == atype.Bytes }
+func (s *avroSchema) isBare() bool { return s.root.kind == avroBytes }
 
 // doubtAboutBare returns a warning if release 0.4.0 may have encoded a value, since that wrote the length.
 func doubtAboutBare(value []byte) string {

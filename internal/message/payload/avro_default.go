@@ -1,141 +1,150 @@
 package payload
 
 import (
+	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"unicode"
-
-	"github.com/twmb/avro/atype"
+	"unicode/utf8"
 )
 
-var errLongDefaults = fmt.Errorf("the defaults of the missing fields are longer than the limit of %d MiB", valueMax>>20)
+var (
+	errLongDefaults = fmt.Errorf("the defaults of the missing fields are longer than the limit of %d MiB", valueMax>>20)
+	errUnfitDefault = errors.New("the default does not fit its type")
+)
 
-// avroDefaults converts defaults to what the library encodes. They have the specification's JSON: bytes are the
-// characters up to U+00FF, logical types count for nothing, and a union has its first branch that fits.
+// avroDefaults encodes defaults. They have the specification's JSON: bytes are the characters up to U+00FF, logical types
+// count for nothing, and a union has its first branch that fits. After an error, anything may have been appended.
 type avroDefaults struct {
 	budget
 	size int // of their texts
-	// isLenient takes any text for bytes, a fixed and an enum, as the parser of Avro's Java library does.
+	// isLenient takes any text for bytes, a fixed and an enum, as the parser of Avro's Java library does. It is only for checks.
 	isLenient bool
 }
 
 // defaultOf also takes a text for a field that is a float or a double, since JSON has no NaN. Java's parser does so nowhere else.
 func (t *AvroType) defaultOf(field int) any {
-	if text, ok := t.defaults[field].(string); ok && (t.Parts[field].Kind == atype.Float || t.Parts[field].Kind == atype.Double) {
+	text, isText := t.defaults[field].(string)
+	if isText && (t.Parts[field].kind == avroFloat || t.Parts[field].kind == avroDouble) {
 		return json.RawMessage(text)
 	}
 	return t.defaults[field]
 }
 
-func (d *avroDefaults) ofField(record *AvroType, field, depth int) (any, error) {
-	out, err := d.value(record.Parts[field], record.defaultOf(field), depth)
-	if isMisfit(err) {
-		return nil, misfitf("is missing, and its default %.40s does not fit its type", treeText(record.defaults[field]))
+func (d *avroDefaults) ofField(to []byte, record *AvroType, field, depth int) ([]byte, error) {
+	to, err := d.value(to, record.Parts[field], record.defaultOf(field), depth)
+	if err == errUnfitDefault {
+		err = misfitf("is missing, and its default %.40s does not fit its type", treeText(record.defaults[field]))
 	}
-	return out, err
+	return to, err
 }
 
-func (d *avroDefaults) value(t *AvroType, v any, depth int) (_ any, err error) {
-	if err := d.spend(1, depth); err != nil {
-		return nil, err
+func (d *avroDefaults) value(to []byte, t *AvroType, v any, depth int) (_ []byte, err error) {
+	err = d.spend(1, depth)
+	if err != nil {
+		return to, err
 	}
-	if t.Kind == atype.Union {
-		return d.union(t, v, depth)
+	if t.kind == avroUnion {
+		return d.union(to, t, v, depth)
 	}
+	fits := false
 	switch v := v.(type) {
 	case *jsonObject:
-		if t.isObject() {
-			return d.object(t, v, depth)
+		if t.kind == avroRecord || t.kind == avroMap {
+			return d.object(to, t, v, depth)
 		}
 	case []any:
-		out := make([]any, len(v))
-		for i := 0; i < len(v) && t.Kind == atype.Array && err == nil; i++ {
-			out[i], err = d.value(t.Parts[0], v[i], depth+1)
-		}
-		if t.Kind == atype.Array {
-			return out, err
+		if t.kind == avroArray {
+			to = beginBlocks(to, len(v))
+			for i := 0; i < len(v) && err == nil; i++ {
+				to, err = d.value(to, t.Parts[0], v[i], depth+1)
+			}
+			return endBlocks(to), err
 		}
 	case string:
-		if d.size += len(v); d.size > valueMax {
-			return nil, errLongDefaults
+		d.size += len(v)
+		if d.size > valueMax {
+			return to, errLongDefaults
 		}
-		if out, ok := d.text(t, v); ok {
-			return out, nil
-		}
+		to, fits = d.text(to, t, v)
 	case json.RawMessage:
-		if out, ok := defaultLiteral(t, string(v)); ok {
-			return out, nil
-		}
+		to, fits = appendDefaultLiteral(to, t, string(v))
 	}
-	return nil, misfitf("does not fit")
+	if !fits {
+		return to, errUnfitDefault
+	}
+	return to, nil
 }
 
-func (d *avroDefaults) union(t *AvroType, v any, depth int) (any, error) {
-	for _, branch := range t.Parts {
-		switch out, err := d.value(branch, v, depth); {
-		case isMisfit(err):
-		case branch.Kind == atype.Null:
-			return nil, err
-		default:
-			return map[string]any{branch.Name: out}, err
+func (d *avroDefaults) union(to []byte, t *AvroType, v any, depth int) ([]byte, error) {
+	for position, branch := range t.Parts {
+		out, err := d.value(binary.AppendVarint(to, int64(position)), branch, v, depth)
+		if err != errUnfitDefault {
+			return out, err
 		}
+		to = out[:len(to)]
 	}
-	return nil, misfitf("does not fit")
+	return to, errUnfitDefault
 }
 
-func (d *avroDefaults) object(t *AvroType, object *jsonObject, depth int) (_ any, err error) {
-	names, out := t.Fields, map[string]any{}
-	if t.Kind == atype.Map {
-		names = object.names
+func (d *avroDefaults) object(to []byte, t *AvroType, object *jsonObject, depth int) (_ []byte, err error) {
+	if t.kind == avroMap {
+		to = beginBlocks(to, len(object.names))
+		for i := 0; i < len(object.names) && err == nil; i++ {
+			name := object.names[i]
+			d.size += len(name)
+			to, err = d.value(appendAvroString(to, name), t.Parts[0], object.values[name], depth+1)
+		}
+		to = endBlocks(to)
 	}
-	for i := 0; i < len(names) && err == nil; i++ {
-		v := object.values[names[i]]
+	for i := 0; i < len(t.Fields) && err == nil; i++ {
+		v := object.values[t.Fields[i]]
 		if v == nil {
 			v = t.defaultOf(i)
-		} else if t.Kind == atype.Map {
-			d.size += len(names[i])
 		}
-		out[names[i]], err = d.value(t.Parts[min(i, len(t.Parts)-1)], v, depth+1)
+		to, err = d.value(to, t.Parts[i], v, depth+1)
 	}
 	if d.size > valueMax {
-		return nil, errLongDefaults
+		return to, errLongDefaults
 	}
-	return out, err
+	return to, err
 }
 
-func (d *avroDefaults) text(t *AvroType, text string) (_ any, ok bool) {
-	switch t.Kind {
-	case atype.String:
-		return text, true
-	case atype.Enum:
-		return text, d.isLenient || slices.Contains(t.Symbols, text)
-	case atype.Bytes, atype.Fixed:
-		out, isBytes := []byte{}, true
-		for _, r := range text {
-			out, isBytes = append(out, byte(r)), isBytes && r <= unicode.MaxLatin1
+func (d *avroDefaults) text(to []byte, t *AvroType, text string) (_ []byte, fits bool) {
+	switch t.kind {
+	case avroString:
+		return appendAvroString(to, text), true
+	case avroEnum:
+		position, isSymbol := t.symbols[text]
+		return binary.AppendVarint(to, int64(position)), d.isLenient || isSymbol
+	case avroBytes, avroFixed:
+		size := utf8.RuneCountInString(text)
+		fits = t.kind == avroBytes || size == t.Size
+		if t.kind == avroBytes {
+			to = binary.AppendVarint(to, int64(size))
 		}
-		return out, d.isLenient || isBytes && (t.Kind == atype.Bytes || len(out) == t.Size)
+		for _, r := range text {
+			to, fits = append(to, byte(r)), fits && r <= unicode.MaxLatin1
+		}
+		return to, d.isLenient || fits
 	}
-	return nil, false
+	return to, false
 }
 
-func defaultLiteral(t *AvroType, text string) (_ any, ok bool) {
-	switch t.Kind {
-	case atype.Null:
-		return nil, text == "null"
-	case atype.Boolean:
-		return text == "true", text == "true" || text == "false"
-	case atype.Int:
-		n, err := strconv.ParseInt(text, 10, 32)
-		return int32(n), err == nil
-	case atype.Long:
-		n, err := strconv.ParseInt(text, 10, 64)
-		return n, err == nil
-	case atype.Float, atype.Double:
+func appendDefaultLiteral(to []byte, t *AvroType, text string) (_ []byte, fits bool) {
+	switch t.kind {
+	case avroNull:
+		return to, text == "null"
+	case avroBoolean:
+		return appendBool(to, text == "true"), text == "true" || text == "false"
+	case avroInt, avroLong:
+		n, isInteger := parseInteger(text)
+		return binary.AppendVarint(to, n), isInteger && (t.kind == avroLong || n == int64(int32(n)))
+	case avroFloat, avroDouble:
 		f, err := strconv.ParseFloat(text, 64)
-		return f, err == nil
+		return t.appendFloat(to, f), err == nil
 	}
-	return nil, false
+	return to, false
 }

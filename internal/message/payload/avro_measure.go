@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/avro/atype"
 )
 
-// avroMeasure passes over a value and counts what decoding would allocate. The length of the value does not bound
-// that, because nulls and records take no bytes.
+// avroMeasure passes over a value, checks its structure and counts its items. The length of the value does not bound
+// those, because nulls and records take no bytes.
 type avroMeasure struct {
 	budget
 	rest []byte
@@ -17,7 +17,7 @@ type avroMeasure struct {
 	steps     int // that are left, if it validates
 }
 
-var avroMapKey = &AvroType{Kind: atype.String, Name: atype.String}
+var avroMapKey = &AvroType{Kind: atype.String, Name: atype.String, avroPlan: avroPlan{kind: avroString}}
 
 func (s *avroSchema) validate(body []byte) error {
 	if s.isBare() {
@@ -54,34 +54,34 @@ func (m *avroMeasure) value(t *AvroType, depth int) error {
 	if err := m.step(depth); err != nil {
 		return err
 	}
-	switch t.Kind {
-	case atype.Null:
+	switch t.kind {
+	case avroNull:
 		return nil
-	case atype.Boolean:
+	case avroBoolean:
 		return m.skip(t, 1)
-	case atype.Float:
+	case avroFloat:
 		return m.skip(t, 4)
-	case atype.Double:
+	case avroDouble:
 		return m.skip(t, 8)
-	case atype.Fixed:
+	case avroFixed:
 		return m.skip(t, int64(t.Size))
-	case atype.Record, atype.Error:
+	case avroRecord:
 		for i, field := range t.Parts {
 			if err := m.value(field, depth+1); err != nil {
 				return within(t.Fields[i], err)
 			}
 		}
 		return nil
-	case atype.Array, atype.Map:
+	case avroArray, avroMap:
 		return m.blocks(t, depth+1)
 	}
 	n, err := m.long(t)
 	switch {
-	case err != nil, t.Kind == atype.Long, t.Kind == atype.Int && n == int64(int32(n)), t.Kind == atype.Enum && n >= 0 && n < int64(len(t.Symbols)):
+	case err != nil, t.kind == avroLong, t.kind == avroInt && n == int64(int32(n)), t.kind == avroEnum && n >= 0 && n < int64(len(t.Symbols)):
 		return err
-	case t.Kind == atype.String, t.Kind == atype.Bytes:
+	case t.kind == avroString, t.kind == avroBytes:
 		return m.skip(t, n)
-	case t.Kind == atype.Union && n >= 0 && n < int64(len(t.Parts)):
+	case t.kind == avroUnion && n >= 0 && n < int64(len(t.Parts)):
 		return m.value(t.Parts[n], depth)
 	}
 	return m.malformed(t)
@@ -101,7 +101,7 @@ func (m *avroMeasure) blocks(t *AvroType, depth int) error {
 		}
 		before := len(m.rest)
 		for ; count != 0; count, index = count-1, index+1 {
-			if t.Kind == atype.Map {
+			if t.kind == avroMap {
 				err = m.value(avroMapKey, depth)
 			}
 			if err == nil {
@@ -119,7 +119,7 @@ func (m *avroMeasure) blocks(t *AvroType, depth int) error {
 
 func (m *avroMeasure) long(t *AvroType) (int64, error) {
 	n, size := binary.Varint(m.rest)
-	if size <= 0 || size > binary.MaxVarintLen32 && t.Kind == atype.Int {
+	if size <= 0 || size > binary.MaxVarintLen32 && t.kind == avroInt {
 		return 0, m.malformed(t)
 	}
 	m.rest = m.rest[size:]
@@ -130,7 +130,7 @@ func (m *avroMeasure) skip(t *AvroType, size int64) error {
 	if size < 0 || size > int64(len(m.rest)) {
 		return m.malformed(t)
 	}
-	if m.validates && (t.Kind == atype.String && !utf8.Valid(m.rest[:size]) || t.Kind == atype.Boolean && m.rest[0] > 1) {
+	if m.validates && (t.kind == avroString && !utf8.Valid(m.rest[:size]) || t.kind == avroBoolean && m.rest[0] > 1) {
 		return m.malformed(t)
 	}
 	m.rest = m.rest[size:]

@@ -12,16 +12,13 @@ import (
 	"github.com/twmb/avro/atype"
 )
 
-// avroSchema is a schema for the library, and its types for measuring and writing values.
-type avroSchema struct {
-	parsed *avro.Schema
-	root   *AvroType
-}
+// avroSchema has the types of a schema that the library has parsed.
+type avroSchema struct{ root *AvroType }
 
 // AvroType is a type whose references are resolved, so types can form cycles.
 type AvroType struct {
 	Kind             string
-	Name             string   // the full name, or else the kind: the library's tag in a union
+	Name             string   // the full name, or else the kind: what names a branch of a union
 	Aliases          []string // full names
 	Size             int
 	Fields           []string
@@ -34,27 +31,17 @@ type AvroType struct {
 
 	logical          string
 	precision, scale int
-	defaults         []any                // of each field, as trees; nil for none
-	branches         map[string]*AvroType // of a union, by name
-	objects, scalars []*AvroType          // the branches that take an object, and those that take neither that, an array nor null
+	defaults         []any // of each field, as trees; nil for none
+	avroPlan
 }
 
 // movedDefault is the property in which dropUnusable keeps the JSON of a default.
 const movedDefault = "galgo.default"
 
-// avroOptions leave times as numbers, because the library's types cannot hold all of them, and texts as they are.
-var avroOptions = func() []avro.SchemaOpt {
-	options := []avro.SchemaOpt{avro.WithLaxNames(nil), avro.CustomType{LogicalType: atype.UUID, AvroType: atype.String}}
-	for logical := range avroClocks {
-		options = append(options, avro.CustomType{LogicalType: logical})
-	}
-	return options
-}()
-
 // parseAvro parses the last of the sources. The earlier ones define the types that it refers to.
 func parseAvro(sources []Source) (schema, error) {
 	parse := avroParser(sources)
-	s := new(avroSchema)
+	var parsed *avro.Schema
 	for _, each := range sources {
 		tree, err := jsonschema.UnmarshalJSON(strings.NewReader(WithoutComments(each.Text))) // It keeps numbers of any size.
 		var text []byte
@@ -66,15 +53,13 @@ func parseAvro(sources []Source) (schema, error) {
 			text, err = json.Marshal(tree)
 		}
 		if err == nil {
-			s.parsed, err = parse(string(text), avroOptions...)
+			parsed, err = parse(string(text), avro.WithLaxNames(nil))
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s is not a usable Avro schema: %w", each.Name, brief(err))
 		}
 	}
-	types := avroTypes{}
-	s.root = types.of(s.parsed.Root(), "")
-	return s, nil
+	return &avroSchema{avroTypes{}.of(parsed.Root(), "")}, nil
 }
 
 // avroParser remembers types only if a later source needs them, because that copies each with all that it contains.
@@ -181,6 +166,7 @@ func (named avroTypes) of(n *avro.SchemaNode, namespace string) *AvroType {
 	if n.OkLogicalType() {
 		t.logical = n.LogicalType
 	}
+	t.planKind()
 	switch n.Type {
 	case atype.Null, atype.Boolean, atype.Int, atype.Long, atype.Float, atype.Double, atype.String, atype.Bytes:
 		return t
@@ -206,7 +192,7 @@ func (named avroTypes) of(n *avro.SchemaNode, namespace string) *AvroType {
 		for i := range n.Fields {
 			t.FieldIndex[n.Fields[i].Name] = i
 			t.Fields, t.defaults = append(t.Fields, n.Fields[i].Name), append(t.defaults, defaultAmong(n.Fields[i].Props))
-			t.HasDefault = append(t.HasDefault, t.defaults[i] != nil)
+			t.HasDefault, t.members = append(t.HasDefault, t.defaults[i] != nil), append(t.members, memberOf(n.Fields[i].Name))
 			t.FieldAliases = append(t.FieldAliases, n.Fields[i].Aliases)
 			t.Parts = append(t.Parts, named.of(&n.Fields[i].Type, namespaceOf(t.Name)))
 		}

@@ -49,11 +49,11 @@ func (c *avroStrictness) check(t *AvroType) error {
 
 func (c *avroStrictness) checkDefault(record *AvroType, field int) error {
 	t, given := record.Parts[field], record.defaults[field]
-	_, err := c.defaults.value(t, record.defaultOf(field), 0)
+	_, err := c.defaults.value(nil, t, record.defaultOf(field), 0)
 	switch {
 	case err == nil:
 		return nil
-	case !isMisfit(err):
+	case err != errUnfitDefault:
 		return fmt.Errorf("the default of field %q of %q: %w", record.Fields[field], record.Name, err)
 	case isNull(given):
 		return fmt.Errorf(`field %q of %q has the default null, which its type lacks; write the type as ["null", ...], or give another default`, record.Fields[field], record.Name)

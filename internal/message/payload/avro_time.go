@@ -1,7 +1,6 @@
 package payload
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -54,23 +53,35 @@ func (c *avroClock) example() string {
 	return time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC).Format(c.layout)
 }
 
-// farYear matches a year that package time writes but does not read. Programs take the largest number for "never".
-var farYear = regexp.MustCompile(`^(-\d{4,9}|[1-9]\d{4,8})(-.*)`)
+// cutFarYear finds a year that package time writes but does not read: one below 0 or above 9999. Programs take the largest
+// number for "never".
+func cutFarYear(text string) (year int, rest string, isFar bool) {
+	const digitsMax = 9
+	digits, rest := cutDigits(strings.TrimPrefix(text, "-"))
+	written := text[:len(text)-len(rest)]
+	if len(written) <= len("9999") || written[0] == '0' || len(digits) > digitsMax || !strings.HasPrefix(rest, "-") {
+		return 0, text, false
+	}
+	year, _ = strconv.Atoi(written) // It has few digits.
+	return year, rest, true
+}
 
 // parse cuts off what is finer than the unit, and then the fit has a loss.
 func (c *avroClock) parse(text string) (n int64, _ fit) {
 	const cycle = 400 // years, after which the calendar repeats
 	years := 0
-	if parts := farYear.FindStringSubmatch(text); parts != nil {
-		year, _ := strconv.Atoi(parts[1]) // It has few digits.
+	year, rest, isFar := cutFarYear(text)
+	if isFar {
 		near := 2000 + year%cycle
-		text, years = strconv.Itoa(near)+parts[2], year-near
+		text, years = strconv.Itoa(near)+rest, year-near
 	}
 	at, err := time.Parse(c.layout, strings.Replace(text, " ", "T", 1)) // Spreadsheets and SQL have a space there.
 	if c.layout == clockLayout {
 		years = 1970
 	}
-	at = at.AddDate(years, 0, 0)
+	if years != 0 {
+		at = at.AddDate(years, 0, 0)
+	}
 	if c.unit == day {
 		n = at.Unix() / int64(day/time.Second)
 	} else {

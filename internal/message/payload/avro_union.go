@@ -5,233 +5,243 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/avro/atype"
+	"galgo/internal/message/jsonscan"
 )
-
-func (t *AvroType) addBranch(branch *AvroType) {
-	if t.branches == nil {
-		t.branches = map[string]*AvroType{}
-	}
-	t.Parts, t.branches[branch.Name] = append(t.Parts, branch), branch
-	switch {
-	case branch.isObject():
-		t.objects = append(t.objects, branch)
-	case branch.Kind != atype.Null && branch.Kind != atype.Array:
-		t.scalars = append(t.scalars, branch)
-	}
-}
-
-// isOptional reports whether a union has at most one branch besides null.
-func (t *AvroType) isOptional() bool {
-	return len(t.Parts) == 1 || len(t.Parts) == 2 && t.takes(atype.Null)
-}
-
-// hasRival is false if a send can take the JSON of a decoded value for nothing but its branch.
-func (t *AvroType) hasRival(branch *AvroType, value any) bool {
-	members, isObject := value.(map[string]any)
-	switch {
-	case t.isOptional(), branch.Kind == atype.Array:
-		return false
-	case !isObject || len(t.objects) > 1:
-		return true
-	}
-	for name := range members {
-		return len(members) == 1 && t.branches[name] != nil
-	}
-	return false
-}
 
 // choice is the branch that a value has in a union.
 type choice struct {
-	branch  *AvroType
-	isNamed bool // The value is the only member of an object, under the name of the branch.
-	isTried bool // The value is known to fit.
-	isOpen  bool // It fits several, as err says.
-	err     error
+	position  int
+	named     jsonscan.Value // If the value is an object with only the name of the branch, this is its member.
+	isTried   bool           // The value is known to fit.
+	isWritten bool           // Choosing has encoded the position and the value.
+	isOpen    bool           // It fits several, as err says.
+	err       error
 }
 
 type objectInUnion struct {
-	object *jsonObject
+	object jsonscan.Value
 	union  *AvroType
 }
 
-func (in *avroInput) union(t *AvroType, v any, depth int) (any, error) {
+func (in *avroInput) union(t *AvroType, v jsonscan.Value, depth int) error {
 	c := in.choose(t, v, depth)
-	if c.isOpen && in.isTrial { // Otherwise a union further out would quietly take another branch.
-		return nil, nil
+	switch {
+	case c.isOpen && in.isTrial: // Otherwise a union further out would quietly take another branch.
+		return nil
+	case c.err != nil, c.isTried && in.isTrial:
+		return c.err
+	case c.isWritten:
+		return in.step(t.Parts[c.position], v, depth)
+	case c.named.Exists():
+		v = c.named
 	}
-	if c.err != nil || c.branch.Kind == atype.Null || c.isTried && in.isTrial {
-		return nil, c.err
+	in.long(c.position)
+	if t.Parts[c.position].kind == avroNull {
+		return nil
 	}
-	if c.isNamed {
-		v = v.(*jsonObject).values[c.branch.Name]
-	}
-	out, err := in.value(c.branch, v, depth)
-	if err != nil || in.isTrial {
-		return nil, err
-	}
-	return map[string]any{c.branch.Name: out}, nil
+	return in.value(t.Parts[c.position], v, depth)
 }
 
 // choose finds the one branch that a value can mean. If only one is in question, the value may still not fit it.
-func (in *avroInput) choose(t *AvroType, v any, depth int) choice {
-	switch v := v.(type) {
-	case *jsonObject:
+func (in *avroInput) choose(t *AvroType, v jsonscan.Value, depth int) choice {
+	kind := v.Kind()
+	switch {
+	case kind == jsonscan.Object:
 		return in.chooseOnce(t, v, depth)
-	case []any:
-		if array := t.branches[atype.Array]; array != nil {
-			return choice{branch: array}
-		}
+	case kind == jsonscan.Array && t.takes(avroArray):
+		return choice{position: t.branches.array}
+	case kind == jsonscan.Array:
 		return choice{err: t.lacksBranchFor(v)}
-	}
-	if isNull(v) && t.takes(atype.Null) {
-		return choice{branch: t.branches[atype.Null]}
+	case kind == jsonscan.Null && t.takes(avroNull):
+		return choice{position: t.branches.null}
 	}
 	return in.chooseScalar(t, v, depth)
 }
 
-func (in *avroInput) chooseOnce(t *AvroType, object *jsonObject, depth int) choice {
-	var named *AvroType
-	if len(object.names) == 1 {
-		named = t.branches[object.names[0]]
+// namedIn returns the branch that an object names with its only member, if it does.
+func (b *avroBranches) namedIn(object jsonscan.Value) choice {
+	var sole jsonMember
+	for name, v := range object.Members {
+		if sole.value.Exists() && name != sole.name {
+			return choice{}
+		}
+		sole = jsonMember{name, v}
 	}
-	if named == nil && len(t.objects) == 1 {
-		return choice{branch: t.objects[0]}
+	position, isName := b.byName[sole.name]
+	if !isName {
+		return choice{}
+	}
+	return choice{position: position, named: sole.value}
+}
+
+func (in *avroInput) chooseOnce(t *AvroType, object jsonscan.Value, depth int) choice {
+	byName := t.branches.namedIn(object)
+	if !byName.named.Exists() && len(t.branches.objects) == 1 {
+		return choice{position: t.branches.objects[0]}
 	}
 	key := objectInUnion{object, t}
 	c, isKnown := in.chosen[key]
 	if !isKnown {
 		const stepsToRemember = 8
-		if in.steps += stepsToRemember; in.chosen == nil {
+		in.steps += stepsToRemember
+		if in.chosen == nil {
 			in.chosen = map[objectInUnion]choice{}
 		}
-		c = in.chooseObject(t, named, object, depth)
+		c = in.chooseObject(t, byName, object, depth)
 		c.isTried = true
 		in.chosen[key] = c
 	}
-	if m, ok := c.err.(*misfit); ok { // Each caller adds its own path.
+	m, isMisfit := c.err.(*misfit)
+	if isMisfit { // Each caller adds its own path.
 		c.err = &misfit{slices.Clone(m.steps), m.reason}
 	}
 	return c
 }
 
-func (in *avroInput) try(t *AvroType, v any, depth int) error {
-	wasTrial := in.isTrial
+func (in *avroInput) try(t *AvroType, v jsonscan.Value, depth int) error {
+	wasTrial, written := in.isTrial, len(in.out)
 	in.isTrial = true
-	_, err := in.value(t, v, depth)
-	in.isTrial = wasTrial
+	err := in.value(t, v, depth)
+	in.isTrial, in.out = wasTrial, in.out[:written]
 	return err
 }
 
 // chooseObject prefers a name, so that every value can be given. An optional value is never printed with one, so there it comes last.
-func (in *avroInput) chooseObject(t, named *AvroType, object *jsonObject, depth int) choice {
-	var namedErr, nearestErr error
-	if named != nil {
-		namedErr = in.try(named, object.values[named.Name], depth)
-		if !isMisfit(namedErr) && (namedErr != nil || !t.isOptional()) {
-			return choice{branch: named, isNamed: true, err: namedErr}
+func (in *avroInput) chooseObject(t *AvroType, byName choice, object jsonscan.Value, depth int) choice {
+	if byName.named.Exists() {
+		byName.err = in.try(t.Parts[byName.position], byName.named, depth)
+		if !isMisfit(byName.err) && (byName.err != nil || !t.isOptional()) {
+			return byName
 		}
 	}
-	var fitting []*AvroType
+	var nearestErr error
+	fitting := make([]int, 0, branchesShown)
 	mostShared := -1 // The error that helps is that of the branch which has most of the given fields.
-	for _, branch := range t.objects {
-		switch err := in.try(branch, object, depth); {
+	for _, position := range t.branches.objects {
+		branch := t.Parts[position]
+		err := in.try(branch, object, depth)
+		switch {
 		case err == nil:
-			fitting = append(fitting, branch)
+			fitting = append(fitting, position)
 		case !isMisfit(err):
 			return choice{err: err}
-		case branch.sharedFields(object) > mostShared:
-			nearestErr, mostShared = err, branch.sharedFields(object)
+		case len(fitting) == 0:
+			shared := branch.sharedFields(object)
+			if shared > mostShared {
+				nearestErr, mostShared = err, shared
+			}
 		}
 	}
 	switch {
 	case len(fitting) == 1:
-		return choice{branch: fitting[0]}
+		return choice{position: fitting[0]}
 	case len(fitting) > 1:
-		return fitsSeveral(fitting, object)
-	case named != nil:
-		return choice{branch: named, isNamed: true, err: namedErr}
+		return t.fitsSeveral(fitting, object)
+	case byName.named.Exists():
+		return byName
 	case nearestErr != nil:
 		return choice{err: nearestErr}
 	}
 	return choice{err: t.lacksBranchFor(object)}
 }
 
-func (t *AvroType) sharedFields(object *jsonObject) (count int) {
-	for _, name := range object.names {
-		if _, ok := t.FieldIndex[name]; ok {
+func (t *AvroType) sharedFields(object jsonscan.Value) (count int) {
+	for name := range object.Members {
+		_, isField := t.FieldIndex[name]
+		if isField {
 			count++
 		}
 	}
 	return count
 }
 
-// chooseScalar takes the first of the branches that hold a value best, if it means the same in all of them.
-func (in *avroInput) chooseScalar(t *AvroType, v any, depth int) choice {
-	_, isText := v.(string)
-	staysText := isText && t.takes(atype.String)
-	var best []*AvroType
-	bestFit := withLoss
-	for _, branch := range t.scalars {
-		if staysText && branch.Kind != atype.String && branch.Kind != atype.Enum {
+// chooseScalar takes the first of the branches that hold a value best, if it means the same in all of them. To find out how
+// well one does, it encodes the value, and it keeps the bytes of the best.
+func (in *avroInput) chooseScalar(t *AvroType, v jsonscan.Value, depth int) choice {
+	staysText := v.Kind() == jsonscan.String && t.takes(avroString)
+	best, bestFit := make([]int, 0, branchesShown), noFit
+	start := len(in.out)
+	for _, position := range t.branches.scalars {
+		branch := t.Parts[position]
+		if staysText && branch.kind != avroString && branch.kind != avroEnum {
 			continue
 		}
-		if err := in.step(stepsOf(branch, v), depth); err != nil {
+		err := in.step(branch, v, depth)
+		if err != nil {
 			return choice{err: err}
 		}
-		if _, fits := in.scalar(branch, v); fits > bestFit {
-			best, bestFit = append(best[:0], branch), fits
-		} else if fits == bestFit {
-			best = append(best, branch)
+		kept := len(in.out)
+		in.long(position)
+		fits := in.scalar(branch, v)
+		if fits != noFit && !t.isOptional() {
+			fits = min(fits, branch.roundingOf(v.Text()))
+		}
+		if fits > bestFit {
+			best, bestFit, in.out = append(best[:0], position), fits, append(in.out[:start], in.out[kept:]...)
+			continue
+		}
+		in.out = in.out[:kept]
+		if fits == bestFit && fits != noFit {
+			best = append(best, position)
 		}
 	}
 	switch {
-	case len(best) == 0 && v == "" && t.takes(atype.Null):
-		return choice{branch: t.branches[atype.Null]}
+	case len(best) == 0 && isEmptyText(v) && t.takes(avroNull):
+		return choice{position: t.branches.null}
 	case len(best) == 0:
 		return choice{err: t.lacksBranchFor(v)}
 	case bestFit == withLoss && !t.isOptional():
-		return choice{err: &misfit{reason: func() string {
-			return fmt.Sprintf("is %.40s, which no branch holds exactly; to round it, name one, as in %s", treeText(v), namedExample(best[0], v))
-		}}}
-	case slices.ContainsFunc(best[1:], func(other *AvroType) bool { return !meansTheSame(best[0], other) }):
-		return fitsSeveral(best, v)
+		return choice{err: needsRounding(t.Parts[best[0]], v.Raw())}
+	case slices.ContainsFunc(best[1:], func(other int) bool { return !meansTheSame(t.Parts[best[0]], t.Parts[other]) }):
+		return t.fitsSeveral(best, v)
 	}
-	return choice{branch: best[0]}
+	return choice{position: best[0], isWritten: true}
 }
 
 // meansTheSame reports whether a value that fits two branches is the same number or the same text in both.
 func meansTheSame(a, b *AvroType) bool {
-	return a.isNumber() && b.isNumber() || a.Kind == atype.String || b.Kind == atype.String
+	return a.isNumber() && b.isNumber() || a.kind == avroString || b.kind == avroString
 }
 
-func fitsSeveral(branches []*AvroType, v any) choice {
+// branchesShown is how many branches an error names.
+const branchesShown = 5
+
+func (t *AvroType) fitsSeveral(positions []int, v jsonscan.Value) choice {
+	var names []string
+	for _, position := range positions[:min(len(positions), branchesShown)] {
+		names = append(names, t.Parts[position].Name)
+	}
+	raw := v.Raw()
 	return choice{isOpen: true, err: &misfit{reason: func() string {
-		var names []string
-		for _, branch := range branches[:min(len(branches), 5)] {
-			names = append(names, branch.Name)
-		}
-		return fmt.Sprintf("fits several branches (%s); name one, as in %s", strings.Join(names, ", "), namedExample(branches[0], v))
+		return fmt.Sprintf("fits several branches (%s); name one, as in %s", strings.Join(names, ", "), namedExample(names[0], raw))
 	}}}
 }
 
-func namedExample(branch *AvroType, v any) string {
+func needsRounding(branch *AvroType, raw string) error {
+	return &misfit{reason: func() string {
+		return fmt.Sprintf("is %.40s, which no branch holds exactly; to round it, name one, as in %s", shownJSON(raw), namedExample(branch.Name, raw))
+	}}
+}
+
+func namedExample(name, raw string) string {
 	const most = 40
-	text := treeText(v)
+	text := shownJSON(raw)
 	if len(text) > most {
 		text = "..."
 	}
-	return fmt.Sprintf("{%q: %s}", branch.Name, text)
+	return fmt.Sprintf("{%q: %s}", name, text)
 }
 
-func (t *AvroType) lacksBranchFor(v any) error {
+func (t *AvroType) lacksBranchFor(v jsonscan.Value) error {
+	raw := v.Raw()
 	return &misfit{reason: func() string {
 		var wanted []string
+		shown := shownJSON(raw)
 		for _, branch := range t.Parts {
-			if branch.Kind != atype.Null || len(t.Parts) == 1 {
-				wanted = append(wanted, branch.wanted(v))
+			if branch.kind != avroNull || len(t.Parts) == 1 {
+				wanted = append(wanted, branch.wanted(shown))
 			}
 		}
-		return fmt.Sprintf("is %.40s, want %s", treeText(v), strings.Join(wanted, ", or "))
+		return fmt.Sprintf("is %.40s, want %s", shown, strings.Join(wanted, ", or "))
 	}}
 }

@@ -75,7 +75,7 @@ func newEncoder(s schema, id int, messageType string) (_ *Encoder, err error) {
 		if err := s.choose(messageType); err != nil {
 			return nil, err
 		}
-		if id != 0 && s.message.ParentFile().Path() != s.files[0].Path() {
+		if id != 0 && s.message.descriptor.ParentFile().Path() != s.files[0].Path() {
 			return nil, fmt.Errorf("schema id %d only imports %s; give the id of the schema that defines it", id, messageType)
 		}
 		return &Encoder{encode: protobufEncoder{s, id}.encode}, nil

@@ -100,7 +100,7 @@ func (s *protobufSchema) choose(name string) error {
 		for i := 0; i < file.Messages().Len() && file.Package() != "google.protobuf"; i++ {
 			m := file.Messages().Get(i)
 			if all = append(all, string(m.FullName())); name == "" || name == string(m.Name()) {
-				s.message, matching = m, append(matching, string(m.FullName()))
+				s.message, matching = s.types[m.FullName()], append(matching, string(m.FullName()))
 			}
 		}
 	}

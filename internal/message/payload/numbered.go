@@ -22,9 +22,7 @@ func (numbered) decode(value []byte, framed bool) Decoded {
 	if o.err != nil || !isMessage(value) {
 		return Decoded{}
 	}
-	o.ObjStart()
-	o.numberedFields(value, 0)
-	o.end('}')
+	o.numberedMessage(value, 0)
 	return o.result(Protobuf, "")
 }
 
@@ -66,20 +64,27 @@ func isMessage(data []byte) bool {
 	}
 }
 
-// numberedFields writes members, each with a comma. A number that occurs several times gets an array.
-func (o *output) numberedFields(message []byte, depth int) {
+// numberedMessage writes an object.
+func (o *output) numberedMessage(message []byte, depth int) {
 	var fields []wireField
 	for f, rest, ok := cutField(message); ok && o.err == nil; f, rest, ok = cutField(rest) {
 		fields = append(fields, f)
 		o.fail(o.spend(1, depth))
 	}
+	o.ObjStart()
+	o.numberedFields(fields, depth)
+	o.end('}')
+}
+
+// numberedFields writes members, each with a comma. A number that occurs several times gets an array.
+func (o *output) numberedFields(fields []wireField, depth int) {
 	slices.SortStableFunc(fields, func(a, b wireField) int { return cmp.Compare(a.number, b.number) })
 	for len(fields) > 0 && o.err == nil {
 		count := 1
 		for count < len(fields) && fields[count].number == fields[0].number {
 			count++
 		}
-		o.member(strconv.Itoa(int(fields[0].number)))
+		o.RawStr(memberOf(strconv.Itoa(int(fields[0].number))))
 		if count == 1 {
 			o.guess(fields[0], depth+1)
 		} else {
@@ -113,9 +118,7 @@ func (o *output) guess(f wireField, depth int) {
 		// The tag of a first field with a length is a line feed, with which few texts begin.
 		switch isText := jsonscan.IsText(f.data); {
 		case (!isText || len(f.data) > 0 && f.data[0] == '\n') && isMessage(f.data):
-			o.ObjStart()
-			o.numberedFields(f.data, depth)
-			o.end('}')
+			o.numberedMessage(f.data, depth)
 		case isText:
 			o.ByteStr(f.data)
 		default:

@@ -23,6 +23,9 @@ type output struct {
 	numbers []int // see Decoded.Numbers
 }
 
+// emptied returns an output for another value, with the same buffer.
+func (o *output) emptied() output { return output{Writer: jx.Writer{Buf: o.Buf[:0]}} }
+
 // proceeds reports whether a value at a depth may still be written.
 func (o *output) proceeds(depth int) bool {
 	if len(o.Buf) > outputMax {
@@ -42,27 +45,42 @@ func (o *output) result(format Format, name string) Decoded {
 	if !o.proceeds(0) {
 		return Decoded{Format: format, Schema: name, Err: brief(o.err)}
 	}
-	return Decoded{Format: format, Schema: name, JSON: o.Buf, Numbers: o.numbers, Warning: o.warning}
+	return Decoded{Format: format, Schema: name, JSON: bytes.Clone(o.Buf), Numbers: o.numbers, Warning: o.warning}
 }
 
-// member begins a member of an object, unless the output has failed.
-func (o *output) member(name string) {
-	if o.err == nil {
-		o.text(name)
-		o.RawStr(":")
+// memberOf returns what begins a member of an object.
+func memberOf(name string) string { return string(quoted(name)) + ":" }
+
+// key begins a member whose name is a part of the value.
+func (o *output) key(name []byte) {
+	o.text(name)
+	o.RawStr(":")
+}
+
+// endMember follows the value of a field, which must have begun without an error.
+func (o *output) endMember(name string) {
+	if o.err != nil {
+		o.err = within(name, o.err)
 	}
+	o.Buf = append(o.Buf, ',')
 }
 
 // end closes an object or an array that has a comma after each element.
-func (o *output) end(bracket byte) { o.Buf = append(bytes.TrimSuffix(o.Buf, []byte(",")), bracket) }
+func (o *output) end(bracket byte) {
+	last := len(o.Buf) - 1
+	if o.Buf[last] == ',' {
+		o.Buf = o.Buf[:last]
+	}
+	o.Buf = append(o.Buf, bracket)
+}
 
 // text fails for what JSON cannot hold, because a replacement would be sent again as another text.
-func (o *output) text(s string) {
-	if !utf8.ValidString(s) {
-		o.fail(fmt.Errorf("the text %.40q is not valid UTF-8, so JSON cannot hold it", s))
+func (o *output) text(s []byte) {
+	if !utf8.Valid(s) {
+		o.fail(misfitf("has a text that JSON cannot hold: %s is not valid UTF-8", fmt.Sprintf("%.40q", s))) // The bytes may be reused.
 		return
 	}
-	o.Str(s)
+	o.ByteStr(s)
 }
 
 func (o *output) bytes(b []byte) {
@@ -77,6 +95,12 @@ func (o *output) bytes(b []byte) {
 func (o *output) number(digits string) {
 	o.numbers = append(o.numbers, len(o.Buf))
 	o.Str(digits)
+}
+
+// decimal is number for one with all its places.
+func (o *output) decimal(d decimal) {
+	o.numbers = append(o.numbers, len(o.Buf))
+	o.Buf = append(d.appendPlain(append(o.Buf, '"')), '"')
 }
 
 // insert puts JSON before what has been written from an offset on.

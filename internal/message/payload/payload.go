@@ -1,8 +1,10 @@
 // Package payload turns values in Avro, Protobuf and JSON Schema into JSON that people can read and search, and back.
 //
 // Schemas come from files, from the cluster's registry, or from one with Confluent's API. Neither values nor the registry's schemas are
-// trusted: the libraries build trees that can be far larger than their input, so each input is measured before a
-// library gets it.
+// trusted: a short input can stand for a far larger result, so each is measured first.
+//
+// Libraries parse the schemas. For Avro and Protobuf, this package makes a plan of each schema, by which it turns the tokens of
+// JSON into bytes, and bytes into JSON, with no tree in between.
 package payload
 
 import (
@@ -125,7 +127,7 @@ func (s *Schemas) run(ctx context.Context, with schema, value []byte, framed boo
 	return with.decode(value, framed)
 }
 
-// budget counts the fields and elements of a value, before a library allocates them.
+// budget counts the fields and elements of a value.
 type budget struct{ items int }
 
 func (b *budget) spend(items, depth int) error {

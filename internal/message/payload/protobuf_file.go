@@ -42,12 +42,12 @@ func newProtobuf(references []Source, text string) (*Schema, error) {
 		}
 		canonical = file.text(protobufStyle{})
 	}
-	validator, err := newProtobufValidator(file.protobufSchema)
+	err = file.checkRequiredFields()
 	if err != nil {
 		return nil, err
 	}
 	return &Schema{
-		parsed: file.protobufSchema, canonical: canonical, validate: validator.validate, size: len(file.types) << 10,
+		parsed: file.protobufSchema, canonical: canonical, validate: file.validate, size: len(file.types) << 10,
 		normalize: func() string { return file.text(protobufStyle{sorts: true}) },
 		formats: map[string]func() (string, error){
 			"serialized":        file.serialized,

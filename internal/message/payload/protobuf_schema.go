@@ -11,18 +11,16 @@ import (
 	"github.com/bufbuild/protocompile/parser"
 	"github.com/bufbuild/protocompile/reporter"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
-	"google.golang.org/protobuf/types/dynamicpb"
 )
 
 // protobufSchema is compiled files. A value names its message in the first of them, unless message is set.
 type protobufSchema struct {
-	files      linker.Files
-	types      map[protoreflect.FullName]protoreflect.MessageDescriptor // also those of imports
-	own        []protoreflect.MessageDescriptor                         // those of the first file, in its order, without the entries of maps
-	extensions *protoregistry.Types
-	message    protoreflect.MessageDescriptor
+	files   linker.Files
+	types   map[protoreflect.FullName]*messagePlan // also those of imports
+	top     []*messagePlan                         // the outermost of the first file
+	own     []*messagePlan                         // all of the first file, in its order, without the entries of maps
+	message *messagePlan
 }
 
 // compileProtobuf compiles files, which find gives like their imports.
@@ -32,42 +30,7 @@ func compileProtobuf(ctx context.Context, find protocompile.ResolverFunc, names 
 	if err != nil {
 		return nil, fmt.Errorf("the Protobuf schema does not compile: %w", brief(err))
 	}
-	s := &protobufSchema{files: files, types: map[protoreflect.FullName]protoreflect.MessageDescriptor{}, extensions: new(protoregistry.Types)}
-	seen := map[string]bool{}
-	for _, file := range files {
-		s.addFile(file, seen)
-	}
-	return s, nil
-}
-
-func (s *protobufSchema) addFile(file protoreflect.FileDescriptor, seen map[string]bool) {
-	if seen[file.Path()] {
-		return
-	}
-	seen[file.Path()] = true
-	s.addMessages(file.Messages())
-	s.addExtensions(file.Extensions())
-	for i := range file.Imports().Len() {
-		s.addFile(file.Imports().Get(i).FileDescriptor, seen)
-	}
-}
-
-func (s *protobufSchema) addMessages(all protoreflect.MessageDescriptors) {
-	for i := range all.Len() {
-		m := all.Get(i)
-		s.types[m.FullName()] = m
-		if !m.IsMapEntry() && m.ParentFile().Path() == s.files[0].Path() {
-			s.own = append(s.own, m)
-		}
-		s.addMessages(m.Messages())
-		s.addExtensions(m.Extensions())
-	}
-}
-
-func (s *protobufSchema) addExtensions(all protoreflect.ExtensionDescriptors) {
-	for i := range all.Len() {
-		_ = s.extensions.RegisterExtension(dynamicpb.NewExtensionType(all.Get(i))) // The compiler has refused conflicts.
-	}
+	return planProtobuf(files), nil
 }
 
 // parseProtobuf compiles the last of the sources. The earlier ones are its imports.

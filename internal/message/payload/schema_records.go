@@ -10,7 +10,7 @@ func (s *Schema) RecordNames() (names []string) {
 		return []string{s.JSONSchema().Title}
 	}
 	for name, message := range s.parsed.(*protobufSchema).types {
-		if message.ParentFile().Path() == s.Protobuf().Path() {
+		if message.descriptor.ParentFile().Path() == s.Protobuf().Path() {
 			names = append(names, string(name))
 		}
 	}

@@ -2,11 +2,14 @@ package payload
 
 import (
 	"encoding/json"
+	"math"
 	"slices"
 	"strings"
 
 	"github.com/go-faster/jx"
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"galgo/internal/message/jsonscan"
 )
 
 // A row of a table is an object whose members are its cells: texts, or null for an empty cell without quotes.
@@ -30,25 +33,24 @@ func literalCell(cell string) []byte {
 
 // typedRow gives the cells the types of their properties. It returns anything but an object as it is.
 func typedRow(root *jsonschema.Schema, row []byte) ([]byte, error) {
-	d := jx.DecodeBytes(row)
-	if d.Next() != jx.Object {
-		return row, nil
+	object, err := readJSON(new(jsonscan.Index), row, math.MaxInt)
+	if err != nil || object.Kind() != jsonscan.Object {
+		return row, err
 	}
 	var typed jx.Encoder
 	typed.ObjStart()
-	err := eachMember(d, func(column string) error {
-		raw, err := d.Raw()
-		if cell, notText := jx.DecodeBytes(raw).Str(); notText == nil || string(raw) == "null" {
-			raw = propertyOf(root, column).cell(cell, notText == nil)
+	for column, v := range object.Members {
+		raw := []byte(v.Raw())
+		switch v.Kind() {
+		case jsonscan.String:
+			raw = propertyOf(root, column).cell(v.Text(), true)
+		case jsonscan.Null:
+			raw = propertyOf(root, column).cell("", false)
 		}
 		if raw != nil {
 			typed.FieldStart(column)
 			typed.Raw(raw)
 		}
-		return err
-	})
-	if err != nil {
-		return nil, errNotJSON
 	}
 	typed.ObjEnd()
 	return typed.Bytes(), nil
