@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"context"
+	"math"
 	"slices"
 	"sort"
 	"time"
@@ -192,20 +193,30 @@ func (got *Reading) hasBegun() bool { return len(got.Found)+len(got.Missing) > 0
 // by fetch.Fetcher.ReadLog, in the order of the offsets. It may also get messages outside the runs, which EachMessage skips.
 // Once it has a result, it ends before messages that have not arrived from the object store.
 func ReadRuns(ctx context.Context, f *fetch.Fetcher, log *fetch.Log, runs []queue.Run, bytes int, use func(*fetch.Messages)) Reading {
-	got := Reading{Unread: slices.Clone(runs)}
+	got, size, mayJoin := Reading{Unread: slices.Clone(runs)}, log.Stats.MeanSize(), true
 	for full := false; len(got.Unread) > 0 && !full && got.Code == galgo.CodeOK; {
-		first, empty := got.Unread[0], true
+		from, empty, joined, limit := got.Unread[0].From, true, 1, bytes-got.Bytes
+		if mayJoin {
+			joined = joinedRuns(got.Unread, size)
+		}
+		if joined > 1 {
+			limit = joinedBytesMax
+		}
+		count := uint32(min(got.Unread[joined-1].To-from, queue.LeasedMax))
 		var span fetch.Span
 		read := func() galgo.Code {
-			span, got.Code = f.ReadLog(ctx, log, fromOffset(log, first.From), uint32(min(first.Len(), queue.LeasedMax)), bytes-got.Bytes, func(m *fetch.Messages) {
-				if empty, full = false, got.Bytes > 0 && got.Bytes+m.Bytes > bytes; !full && got.note(m) {
-					got.Bytes += m.Bytes
-					use(m)
-				}
+			span, got.Code = f.ReadLog(ctx, log, fromOffset(log, from), count, limit, func(m *fetch.Messages) {
+				empty, size = false, max(size, int64(m.Bytes-batch.HeaderSize)/int64(max(m.Count, 1))) // They may be larger than is usual.
+				full = got.add(m, joined > 1, bytes, use)
 			})
 			return got.Code
 		}
-		if !got.hasBegun() {
+		if joined > 1 {
+			if f.TryCached(ctx, read) || got.Code != galgo.CodeOK { // What is cold or corrupt may not be in the first run, or in any.
+				mayJoin, got.Code = false, galgo.CodeOK
+				continue
+			}
+		} else if !got.hasBegun() {
 			read()
 		} else if f.TryCached(ctx, read) {
 			got.Code = galgo.CodeOK
@@ -220,8 +231,28 @@ func ReadRuns(ctx context.Context, f *fetch.Fetcher, log *fetch.Log, runs []queu
 	return got
 }
 
-// note accounts for the offsets up to the last of some messages, and reports whether any of those is wanted.
-func (got *Reading) note(m *fetch.Messages) (wanted bool) {
+// add passes on the result of a read as far as it fits a size, and reports whether any of it does not.
+func (got *Reading) add(m *fetch.Messages, isJoined bool, bytes int, use func(*fetch.Messages)) (full bool) {
+	if isJoined {
+		s := selectRuns(m, got.Unread, bytes-got.Bytes, got.Bytes == 0)
+		got.note(m, s.end) // It must see the messages between the runs, or it would take them for a Gap.
+		s.replace(m)
+		if s.count > 0 {
+			got.Bytes += m.Bytes
+			use(m)
+		}
+		return s.isFull()
+	}
+	full = got.Bytes > 0 && got.Bytes+m.Bytes > bytes
+	if !full && got.note(m, math.MaxUint64) {
+		got.Bytes += m.Bytes
+		use(m)
+	}
+	return full
+}
+
+// note accounts for the offsets up to the last of some messages that begin below an end, and reports whether any of those is wanted.
+func (got *Reading) note(m *fetch.Messages, end uint64) (wanted bool) {
 	var from, to uint64 // consecutive messages
 	flush := func() {
 		got.missBelow(from)
@@ -229,6 +260,9 @@ func (got *Reading) note(m *fetch.Messages) (wanted bool) {
 		got.Found = got.cut(got.Found, to)
 	}
 	add := func(offset, count uint64) {
+		if offset >= end {
+			return
+		}
 		if offset != to {
 			flush()
 			from = offset
