@@ -19,7 +19,7 @@ import (
 
 // testConn is the connection of a user to a node that lags until it is asked to refresh.
 type testConn struct {
-	t    *testing.T
+	t    testing.TB
 	node *brokertest.Node
 	user *metadata.User
 	view *metadata.View
@@ -27,7 +27,7 @@ type testConn struct {
 	before, afterwards func()
 }
 
-func newTestConn(t *testing.T) *testConn {
+func newTestConn(t testing.TB) *testConn {
 	n := brokertest.NewNode(t)
 	root, _ := n.View().User(galgo.NumericID(metadata.RootUser))
 	return &testConn{t: t, node: n, user: root, view: n.View()}

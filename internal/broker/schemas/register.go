@@ -87,11 +87,13 @@ func (c *Caller) candidateOf(p *Proposal) (*candidate, error) {
 		if err = cmp.Or(err, invalid(s.Type, payload.CheckSources(sources))); err != nil {
 			return err
 		}
+		given := c.spellingOf(p, s)
 		if k.parsed, k.unparsed = parse(c.Table(), s); k.unparsed != nil {
-			k.Definition, k.Sum = s.Definition, sumOf(c.Table(), s)
+			k.Definition, k.Sum = s.Definition, given.sum
 			return nil
 		}
-		if s.Text = k.parsed.Canonical(); (p.Normalize || k.Checked.Normalize == subjects.On) && p.ID == 0 {
+		s.Text = k.parsed.Canonical()
+		if given.normalizes {
 			s.Text = k.parsed.Normalized()
 			slices.SortStableFunc(s.References, func(a, b subjects.Reference) int { return strings.Compare(a.Name, b.Name) })
 		}
@@ -99,6 +101,9 @@ func (c *Caller) candidateOf(p *Proposal) (*candidate, error) {
 		k.Definition, k.Sum = s.Definition, s.Sum
 		if s.Text != p.Text || len(s.References) > 1 { // Every later reader parses the stored form, which may also be longer.
 			k.parsed, err = c.service.Parse(c.Table(), s)
+		}
+		if err == nil {
+			c.service.spellings.remember(given, k.Sum)
 		}
 		return err
 	})
@@ -112,11 +117,18 @@ func (c *Caller) Register(p Proposal) (found Entry, _ error) {
 	var k *candidate
 	result, err := c.change(func(bool) (_ subjects.Change, err error) {
 		// Serializers register every schema that they use. If it exists, that is only a read.
-		if k, err = c.candidateOf(&p); err == nil {
-			if v := c.existing(k); v != nil && c.mayReadVersion(v) {
-				found = c.entryOf(v)
-				return nil, c.checkRepeat(&p, v)
-			}
+		v := c.recall(&p, func(sum subjects.Hash) *subjects.Version {
+			return (&subjects.Registration{Name: p.Name, Sum: sum, ID: p.ID, Version: p.Version}).Existing(c.Table())
+		})
+		if v == nil {
+			k, err = c.candidateOf(&p)
+		}
+		if v == nil && err == nil {
+			v = c.existing(k)
+		}
+		if v != nil && c.mayReadVersion(v) {
+			found = c.entryOf(v)
+			return nil, c.checkRepeat(&p, v)
 		}
 		if err = cmp.Or(c.authorize(&subjects.Registration{Name: p.Name, ID: p.ID}), err); err != nil {
 			return nil, err
@@ -196,11 +208,16 @@ func (c *Caller) Lookup(p Proposal, f subjects.Filter) (Entry, error) {
 	if _, err := c.Table().Subject(p.Name, f); err != nil {
 		return Entry{}, cmp.Or(refusal, err)
 	}
+	withSum := func(sum subjects.Hash) *subjects.Version { return c.Table().VersionWithSum(p.Name, sum, f) }
+	v := c.recall(&p, withSum)
+	if v != nil {
+		return c.entryOf(v), nil
+	}
 	k, err := c.candidateOf(&p)
 	if err != nil {
 		return Entry{}, cmp.Or(refusal, err)
 	}
-	v := c.Table().VersionWithSum(p.Name, k.Sum, f)
+	v = withSum(k.Sum)
 	if v == nil {
 		v = c.withReferencesInlined(k, f)
 	}

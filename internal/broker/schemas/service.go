@@ -22,6 +22,7 @@ type Service struct {
 	turns *limits.PerUser
 	// lastChecked is the bytes of the last transitive check, which grow with each version of its subject.
 	lastChecked atomic.Uint64
+	spellings   spellings
 
 	mu     sync.Mutex
 	parsed map[subjects.Hash]outcome // A sum covers the references too, so no entry is ever stale.

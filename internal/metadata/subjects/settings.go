@@ -83,8 +83,10 @@ func ParseMode(text string) (Mode, error) {
 	return parseWord[Mode](text, modeNames, InvalidMode, "mode")
 }
 
+var withoutSeparators = strings.NewReplacer("_", "", "-", "", " ", "")
+
 func parseWord[T ~uint8](text string, names []string, code Code, what string) (T, error) {
-	bare := strings.NewReplacer("_", "", "-", "", " ", "").Replace
+	bare := withoutSeparators.Replace
 	if i := slices.IndexFunc(names, func(name string) bool { return strings.EqualFold(bare(name), bare(text)) }); i > 0 {
 		return T(i), nil
 	}

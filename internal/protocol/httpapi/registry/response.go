@@ -96,11 +96,9 @@ func respondWithList(r *httpapi.Request, all list) error {
 }
 
 func encode(r *httpapi.Request, to *bytes.Buffer, v any) error {
-	// The reservation for a request's schema covers the response too. A refusal would come after the registration.
-	if s, ok := v.(*schemaBody); ok && r.Method != http.MethodPost {
-		if err := r.ReserveGrowth(textCopies * len(s.Schema)); err != nil {
-			return err
-		}
+	s, isSchema := v.(*schemaBody)
+	if isSchema {
+		return encodeSchema(r, to, s)
 	}
 	e := json.NewEncoder(to)
 	e.SetEscapeHTML(false)
@@ -108,5 +106,19 @@ func encode(r *httpapi.Request, to *bytes.Buffer, v any) error {
 		return err
 	}
 	to.Truncate(to.Len() - len("\n"))
+	return nil
+}
+
+func encodeSchema(r *httpapi.Request, to *bytes.Buffer, s *schemaBody) error {
+	// The reservation for a request's schema covers the response too. A refusal would come after the registration.
+	if r.Method != http.MethodPost {
+		err := r.ReserveGrowth(textCopies * len(s.Schema))
+		if err != nil {
+			return err
+		}
+	}
+	const otherMembers = 256
+	to.Grow(len(s.Schema) + len(s.Schema)/2 + otherMembers) // Most schemas have many quotes to escape.
+	to.Write(s.appendJSON(to.AvailableBuffer()))
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 	"galgo/internal/protocol/httpapi"
 )
 
-// handler returns the body of its response: a list, a schemaText, a value for encoding/json, or nil for none.
+// handler returns the body of its response: a list, a schemaText, a *schemaBody, a value for encoding/json, or nil for none.
 type handler func(*request) (any, error)
 
 var reads = map[string]handler{

@@ -8,26 +8,6 @@ import (
 	"galgo/internal/metadata/subjects"
 )
 
-// schemaBody is a schema in a response, with its version if the request was for one.
-type schemaBody struct {
-	Subject    string          `json:"subject,omitempty"`
-	Version    uint32          `json:"version,omitempty"`
-	ID         uint32          `json:"id,omitempty"`
-	GUID       string          `json:"guid"`
-	Type       string          `json:"schemaType"`
-	References []referenceBody `json:"references,omitempty"`
-	Schema     string          `json:"schema"`
-	CreatedAt  uint64          `json:"ts,omitempty"` // ms
-	Deleted    *bool           `json:"deleted,omitempty"`
-	MaxID      uint32          `json:"maxId,omitempty"`
-}
-
-type referenceBody struct {
-	Name    string `json:"name"`
-	Subject string `json:"subject"`
-	Version uint32 `json:"version"`
-}
-
 // bodyOf takes an entry that may lack its version.
 func (r *request) bodyOf(e schemas.Entry) *schemaBody {
 	s := e.Schema
@@ -36,7 +16,7 @@ func (r *request) bodyOf(e schemas.Entry) *schemaBody {
 		if name := subjects.NameIn(s.Context, ref.Subject); r.referenceFormat == "qualified" && name.Context != "" {
 			ref.Subject = name.String()
 		}
-		b.References = append(b.References, referenceBody(ref))
+		b.References = append(b.References, ref)
 	}
 	if v := e.Version; v != nil {
 		b.Subject, b.Version, b.ID, b.CreatedAt, b.Deleted = v.Name.String(), v.Number, v.ID, v.CreatedAt/1000, &v.Deleted

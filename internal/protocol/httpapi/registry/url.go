@@ -68,6 +68,9 @@ type query struct {
 }
 
 func (q *query) parse(raw string) error {
+	if raw == "" {
+		return nil
+	}
 	values, err := url.ParseQuery(raw)
 	if err != nil {
 		return httpapi.Invalid("", "the query cannot be read: %v", err)
