@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -26,7 +27,7 @@ func Headers(queue string, r *galgo.Record, typeName string, attempt uint32) (h 
 	h = http.Header{
 		"User-Agent": {"galgo"}, "Content-Type": {contentType(r.Value)},
 		"Job-Topic": {percentEncode([]byte(r.Topic))}, "Job-Queue": {percentEncode([]byte(queue))},
-		"Job-Partition": {fmt.Sprint(r.Partition)}, "Job-Offset": {fmt.Sprint(r.Offset)}, "Job-Attempt": {fmt.Sprint(attempt)},
+		"Job-Partition": {decimal(uint64(r.Partition))}, "Job-Offset": {decimal(r.Offset)}, "Job-Attempt": {decimal(uint64(attempt))},
 	}
 	if r.Tombstone {
 		h.Set("Job-Tombstone", "1")
@@ -53,6 +54,8 @@ func Headers(queue string, r *galgo.Record, typeName string, attempt uint32) (h 
 	return h, omitted
 }
 
+func decimal(n uint64) string { return strconv.FormatUint(n, 10) }
+
 func contentType(value []byte) string {
 	switch {
 	case !utf8.Valid(value):
@@ -66,6 +69,7 @@ func contentType(value []byte) string {
 // percentEncode keeps visible ASCII, but for the characters that decoders of URLs change.
 func percentEncode(value []byte) string {
 	var text strings.Builder
+	text.Grow(len(value))
 	for _, b := range value {
 		if ' ' < b && b <= '~' && b != '%' && b != '+' {
 			text.WriteByte(b)

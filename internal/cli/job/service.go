@@ -37,8 +37,10 @@ var retriedStatuses = []int{
 // Service is a URL to which each message is posted. It is safe for concurrent use.
 type Service struct {
 	url     *url.URL
+	address string // the text of url
 	header  http.Header
 	timeout time.Duration
+	tooLate error // the cause when the timeout is over
 	backoff backoff
 	client  *http.Client
 }
@@ -58,7 +60,8 @@ func NewService(u *url.URL, header http.Header, timeout time.Duration, concurren
 		Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true, DisableCompression: true,
 		MaxIdleConnsPerHost: concurrency, IdleConnTimeout: idleTimeout, MaxResponseHeaderBytes: responseHeaderMax,
 	}
-	return &Service{url: u, header: header, timeout: timeout, client: &http.Client{
+	tooLate := fmt.Errorf("no response within the --timeout of %v", timeout)
+	return &Service{url: u, address: u.String(), header: header, timeout: timeout, tooLate: tooLate, client: &http.Client{
 		Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 }
@@ -73,14 +76,14 @@ func (s *Service) Close() { s.client.CloseIdleConnections() }
 
 // Post sends a value with the Headers of its message. The error is a *Failure or a *Later, unless no request can ever succeed.
 func (s *Service) Post(ctx context.Context, value []byte, header http.Header) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, s.timeout, fmt.Errorf("no response within the --timeout of %v", s.timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, s.timeout, s.tooLate)
 	defer cancel()
 	var connected atomic.Bool
 	trace := &httptrace.ClientTrace{ // The transport dials again if it has written nothing to a connection that was closed.
 		GetConn: func(string) { connected.Store(false) },
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
 	}
-	request, err := http.NewRequestWithContext(httptrace.WithClientTrace(ctx, trace), http.MethodPost, s.url.String(), bytes.NewReader(value))
+	request, err := http.NewRequestWithContext(httptrace.WithClientTrace(ctx, trace), http.MethodPost, s.address, bytes.NewReader(value))
 	if err != nil {
 		return fmt.Errorf("cannot post to %v: %w", s, errors.Unwrap(err))
 	}
@@ -91,7 +94,13 @@ func (s *Service) Post(ctx context.Context, value []byte, header http.Header) er
 		return s.noResponse(ctx, errors.Unwrap(err), connected.Load()) // The outer error has the whole URL.
 	}
 	defer response.Body.Close()
-	body, _ := io.ReadAll(io.LimitReader(response.Body, bodyReadMax)) // The status has decided already.
+	rest := io.LimitReader(response.Body, bodyReadMax) // The status has decided already, so its errors do not matter.
+	if response.StatusCode/100 == 2 {
+		_, _ = io.Copy(io.Discard, rest)
+		s.backoff.reset()
+		return nil
+	}
+	body, _ := io.ReadAll(rest)
 	return s.judge(response, strings.TrimSpace(strings.ToValidUTF8(string(body[:min(len(body), outputKept)]), "")))
 }
 
@@ -111,6 +120,7 @@ func (s *Service) noResponse(ctx context.Context, err error, connected bool) err
 	return &Failure{Cause: fmt.Sprintf("the connection to %v has ended without a response: %v", s, err), Crashed: true}
 }
 
+// judge takes a response that is no success.
 func (s *Service) judge(response *http.Response, body string) error {
 	status := response.StatusCode
 	cause := strings.TrimSpace(fmt.Sprint("status ", status, " ", http.StatusText(status)))
@@ -124,8 +134,6 @@ func (s *Service) judge(response *http.Response, body string) error {
 	s.backoff.reset()
 	f := &Failure{Cause: cause, Output: body}
 	switch {
-	case status/100 == 2:
-		return nil
 	case status == http.StatusServiceUnavailable && hasDelay:
 		return &Later{Delay: delay, Cause: cause}
 	case status/100 == 3:
