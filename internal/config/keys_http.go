@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"sync"
 	"time"
 )
 
@@ -117,10 +118,12 @@ var httpKeys = []key{
 	clientUsernameKey("http.tls", httpClients),
 }
 
-var routeForm = regexp.MustCompile(`^(/[\w-][\w.-]*)+$`)
+var routeForm = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(/[\w-][\w.-]*)+$`)
+})
 
 func checkRoute(text string) error {
-	if !routeForm.MatchString(text) {
+	if !routeForm().MatchString(text) {
 		return errors.New("want a path of letters, digits, - and _, such as /metrics")
 	}
 	return nil

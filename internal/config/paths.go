@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 
 	"galgo/internal/storage/layout"
 )
@@ -15,7 +16,9 @@ import (
 const dataPathKey = "system.path"
 
 var (
-	pathVariable    = regexp.MustCompile(`\$(?:[A-Za-z_]\w*|\{[^}]*\}?)`)
+	pathVariable = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`\$(?:[A-Za-z_]\w*|\{[^}]*\}?)`)
+	})
 	trailingComment = regexp.MustCompile(`\s#`)
 	windowsVariable = regexp.MustCompile(`^%\w+%`)
 )
@@ -51,7 +54,7 @@ func expandPath(typed string, getenv func(string) string) (string, error) {
 		path = path[1+len(name):]
 	}
 	var unset error
-	path = pathVariable.ReplaceAllStringFunc(path, func(reference string) string {
+	path = pathVariable().ReplaceAllStringFunc(path, func(reference string) string {
 		name := strings.Trim(reference, "${}")
 		value := getenv(name)
 		if value == "" {

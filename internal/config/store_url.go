@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"unicode"
 )
 
@@ -30,7 +31,9 @@ const (
 	wantNoCredentials = "want a URL without a user and a query; set store.access_key_id and store.secret_access_key, and store.endpoint or store.region"
 )
 
-var bucketName = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{1,61}[A-Za-z0-9]$`)
+var bucketName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[A-Za-z0-9][\w.-]{1,61}[A-Za-z0-9]$`)
+})
 
 // ParseStoreURL parses s3://bucket/prefix, file:///directory, or a path that is absolute or begins with a dot. It refuses
 // other paths, because "bucket/prefix" would put the backups on the local disk. Its errors never quote the text, which
@@ -77,7 +80,7 @@ func parseBucketURL(text string) (StoreURL, error) {
 	switch {
 	case strings.Contains(bucket, ":") || strings.HasSuffix(bucket, ".amazonaws.com"):
 		return StoreURL{}, errors.New("want the bucket after s3://, not a host; the URL of the server belongs in store.endpoint")
-	case !bucketName.MatchString(bucket):
+	case !bucketName().MatchString(bucket):
 		return StoreURL{}, errors.New("want a bucket of 3 to 63 letters, digits, dots and hyphens after s3://")
 	case prefix == "." || prefix != "" && !fs.ValidPath(prefix) || strings.TrimSpace(prefix) != prefix:
 		return StoreURL{}, errors.New("want a prefix without //, . and .., and without a blank at either end")

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"galgo"
@@ -47,7 +48,9 @@ var timeUnits = []struct {
 	{time.Nanosecond, []string{"ns", "nsec", "nanos", "nanosecond", "nanoseconds"}},
 }
 
-var timePart = regexp.MustCompile(`^([0-9]{1,20}(?:\.[0-9]{0,18})?|\.[0-9]{1,18}) *(\pL+) *`)
+var timePart = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^([0-9]{1,20}(?:\.[0-9]{0,18})?|\.[0-9]{1,18}) *(\pL+) *`)
+})
 
 // ParseDuration reads numbers with units, and adds them: "500ms", "1.5 h", "1h30m", "7 Days".
 func ParseDuration(text string) (time.Duration, error) {
@@ -77,7 +80,7 @@ func ParseMicros(text string) (uint64, error) {
 func parseTime(text string, in time.Duration) (*big.Int, error) {
 	rest, total := strings.TrimSpace(text), new(big.Rat)
 	for first := true; first || rest != ""; first = false {
-		part := timePart.FindStringSubmatch(rest)
+		part := timePart().FindStringSubmatch(rest)
 		if part == nil {
 			return nil, errNoTime
 		}

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"sync"
 
 	"galgo/internal/partition"
 	"galgo/internal/storage/objstore"
@@ -38,10 +39,12 @@ type UploadObject struct {
 }
 
 // uploadFile matches only the names that galgo gives, so that the files of others are never taken for garbage.
-var uploadFile = regexp.MustCompile(`^(0|[1-9]\d*)-(\d{20})-(0|[1-9]\d*)-[0-9a-f]{32}\.(?:map|suspect|0|[1-9]\d*)$`)
+var uploadFile = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(0|[1-9]\d*)-(\d{20})-(0|[1-9]\d*)-[0-9a-f]{32}\.(?:map|suspect|0|[1-9]\d*)$`)
+})
 
 func parseUploadFile(group uint64, file string) (name SegmentName, ok bool) {
-	parts := uploadFile.FindStringSubmatch(file)
+	parts := uploadFile().FindStringSubmatch(file)
 	if parts == nil {
 		return name, false
 	}

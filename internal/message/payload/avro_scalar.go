@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"uuid"
 
 	"github.com/twmb/avro/atype"
@@ -170,11 +171,13 @@ func (in *avroInput) binary(t *AvroType, text string) (fits bool) {
 	return fits
 }
 
-var durationParts = regexp.MustCompile(`^P(\d+)M(\d+)DT(\d+)\.(\d{3})S$`)
+var durationParts = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^P(\d+)M(\d+)DT(\d+)\.(\d{3})S$`)
+})
 
 // appendDuration appends the months, the days and the milliseconds.
 func appendDuration(to []byte, text string) (_ []byte, fits bool) {
-	parts := durationParts.FindStringSubmatch(text)
+	parts := durationParts().FindStringSubmatch(text)
 	if parts == nil {
 		return to, false
 	}

@@ -12,6 +12,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 	"uuid"
 
@@ -53,11 +54,13 @@ func newRegistryClient(settings Registry) (*registryClient, error) {
 	return &registryClient{api, rate.NewLimiter(requestsPerSecond, ReferencesMax), make(chan struct{}, 1)}, err
 }
 
-var urlSeparator = regexp.MustCompile(`(?i)\s*,\s*(https?://)`) // A password may have a comma too.
+var urlSeparator = sync.OnceValue(func() *regexp.Regexp { // A password may have a comma too.
+	return regexp.MustCompile(`(?i)\s*,\s*(https?://)`)
+})
 
 // WithoutLogin moves a login from the URL to Username and Password. The URL may list several nodes of a registry.
 func (r Registry) WithoutLogin() (_ Registry, urls []string, _ error) {
-	for text := range strings.SplitSeq(urlSeparator.ReplaceAllString(r.URL, "\n$1"), "\n") {
+	for text := range strings.SplitSeq(urlSeparator().ReplaceAllString(r.URL, "\n$1"), "\n") {
 		u, err := url.Parse(text)
 		if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" || u.RawQuery != "" || u.Fragment != "" || strings.Contains(u.Host, ",") {
 			// The error of Parse would quote a password.

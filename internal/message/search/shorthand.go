@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
 )
 
 // shorthand is a condition on a field or a header that needs no quotes, such as status!=paid.
@@ -30,15 +31,23 @@ type reading struct {
 func (s *shorthand) String() string { return s.text }
 
 var (
-	shorthandParts = regexp.MustCompile(`(?s)^(.*?)(==|!=|<>|<=|>=|=|<|>)(.*)$`)
-	bracketed      = regexp.MustCompile(`\[(?:(\d+)|"([^"]*)"|'([^']*)')\]`)
-	numberedStep   = regexp.MustCompile(`(^|\.)\d+(\.|$)`)
-	looksLikeMore  = regexp.MustCompile(`(?i)^[~^!=\[(]|^/.*/$|[*|,<>]|=[^=]|&&| (and|or) `)
+	shorthandParts = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`(?s)^(.*?)(==|!=|<>|<=|>=|=|<|>)(.*)$`)
+	})
+	bracketed = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`\[(?:(\d+)|"([^"]*)"|'([^']*)')\]`)
+	})
+	numberedStep = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`(^|\.)\d+(\.|$)`)
+	})
+	looksLikeMore = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`(?i)^[~^!=\[(]|^/.*/$|[*|,<>]|=[^=]|&&| (and|or) `)
+	})
 )
 
 // newShorthand parses a condition. of is "field" or "header".
 func (f *Filter) newShorthand(of, text, form string) (*shorthand, error) {
-	parts := shorthandParts.FindStringSubmatch(text)
+	parts := shorthandParts().FindStringSubmatch(text)
 	plainName, plainValue, isPair := strings.Cut(text, "=")
 	if parts == nil || plainName == "" || parts[1] == "" && !isPair {
 		return nil, &Error{of, fmt.Sprintf("is %.200q, want %s; != < <= > >= work too, and a filter has lists and regular expressions", text, form)}
@@ -60,14 +69,15 @@ func (f *Filter) newShorthand(of, text, form string) (*shorthand, error) {
 		r.accepted = equal
 	}
 	s.readings = append(s.readings, r)
-	if r.indexes = of == "field" && numberedStep.MatchString(name); r.indexes {
+	r.indexes = of == "field" && numberedStep().MatchString(name)
+	if r.indexes {
 		s.readings = append(s.readings, r)
 	}
 	if isPair && !s.negated && (plainName != name || plainValue != value) {
 		s.readings = append(s.readings, reading{name: []byte(plainName), accepted: equal, value: []byte(plainValue), numeric: isNumber([]byte(plainValue))})
 	}
 	switch {
-	case !looksLikeMore.MatchString(value):
+	case !looksLikeMore().MatchString(value):
 	case accepted == equal:
 		s.value = f.watch(fmt.Sprintf("exactly %.60q in the %s %.60s (patterns and lists need a filter)", value, of, name))
 	case value == strings.TrimSpace(parts[3]):
@@ -88,7 +98,7 @@ func unquote(text string) string {
 // dotted writes a path of jq or JSONPath, such as $.items[0].sku, as items.0.sku.
 func dotted(path string) string {
 	path = strings.NewReplacer("[]", "", "[*]", "", ".[", "[").Replace(path)
-	path = bracketed.ReplaceAllString(path, ".$1$2$3")
+	path = bracketed().ReplaceAllString(path, ".$1$2$3")
 	return strings.TrimPrefix(strings.TrimPrefix(path, "$."), ".")
 }
 

@@ -4,16 +4,19 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"galgo/internal/metadata/queues"
 )
 
-var byDuration = regexp.MustCompile(`^by_duration:(?i:P(?:(\d{1,9})D)?(?:T(?:(\d{1,9})H)?(?:(\d{1,9})M)?(?:(\d{1,12}(?:\.\d{0,9})?)S)?)?)$`)
+var byDuration = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^by_duration:(?i:P(?:(\d{1,9})D)?(?:T(?:(\d{1,9})H)?(?:(\d{1,9})M)?(?:(\d{1,12}(?:\.\d{0,9})?)S)?)?)$`)
+})
 
 // ParseStart returns the start of a queue for a value of share.auto.offset.reset.
 func ParseStart(value string, now time.Time) (_ queues.Start, ok bool) {
-	parts := byDuration.FindStringSubmatch(value)
+	parts := byDuration().FindStringSubmatch(value)
 	if parts == nil || strings.ContainsAny(value[len(value)-1:], "PpTt") {
 		return queues.Start{Latest: value != "earliest"}, value == "earliest" || value == "latest"
 	}

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
@@ -16,7 +17,9 @@ import (
 )
 
 // amazonHost matches the global and the ordinary regional hosts of Amazon S3. Its groups are ".dualstack" and the region.
-var amazonHost = regexp.MustCompile(`^s3(\.dualstack)?(?:-external-1|[.-]((?:[a-z]{2}|eusc)(?:-[a-z]+)+-\d+))?\.amazonaws\.(?:com|com\.cn|eu)$`)
+var amazonHost = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^s3(\.dualstack)?(?:-external-1|[.-]((?:[a-z]{2}|eusc)(?:-[a-z]+)+-\d+))?\.amazonaws\.(?:com|com\.cn|eu)$`)
+})
 
 // amazonDomains has the partitions that are not under amazonaws.com, by the prefixes of their regions.
 var amazonDomains = map[string]string{
@@ -55,7 +58,8 @@ func (o *Options) location() (*url.URL, string, error) {
 	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || strings.Trim(u.Path, "/") != "" {
 		return nil, "", errors.New("store.endpoint, AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or the profile's endpoint_url: want a URL without a user and a path, such as https://s3.example.com:9000")
 	}
-	if m := amazonHost.FindStringSubmatch(u.Hostname()); m != nil { // Only the host in the bucket's region accepts the signature.
+	m := amazonHost().FindStringSubmatch(u.Hostname())
+	if m != nil { // Only the host in the bucket's region accepts the signature.
 		region = cmp.Or(region, m[2], "us-east-1")
 		u.Host = strings.Replace(u.Host, m[0], amazonService("s3"+m[1], region), 1)
 	}
@@ -69,7 +73,7 @@ func (o *Options) usesVirtualHost(endpoint *url.URL) (bool, error) {
 		return false, fmt.Errorf("store.addressing is virtual, which puts the bucket before the host, but %s is an IP address; give store.endpoint a host name", host)
 	case o.Addressing == "virtual" || o.Addressing == "path":
 		return o.Addressing == "virtual", nil
-	case amazonHost.MatchString(host) || strings.HasPrefix(host, "cos.") && strings.HasSuffix(host, ".myqcloud.com"):
+	case amazonHost().MatchString(host) || strings.HasPrefix(host, "cos.") && strings.HasSuffix(host, ".myqcloud.com"):
 		return endpoint.Scheme != "https" || !strings.Contains(o.Bucket, "."), nil // A wildcard certificate covers one label.
 	}
 	return s3utils.IsVirtualHostSupported(*endpoint, o.Bucket), nil
