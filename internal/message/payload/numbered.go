@@ -35,6 +35,13 @@ type wireField struct {
 
 // cutField returns the first field of a message, and the rest.
 func cutField(message []byte) (f wireField, rest []byte, ok bool) {
+	if len(message) >= 2 && message[0]|message[1] < 0x80 && message[0] >= 1<<3 { // Most have one byte for the tag, and one for a length.
+		number, kind := protowire.DecodeTag(uint64(message[0]))
+		end := 2 + int(message[1])
+		if kind == protowire.BytesType && end <= len(message) {
+			return wireField{number, kind, message[2:end]}, message[end:], true
+		}
+	}
 	number, kind, tag := protowire.ConsumeTag(message)
 	if tag < 0 || !number.IsValid() {
 		return f, nil, false

@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/go-faster/jx"
+
+	"galgo/internal/message/jsonscan"
 )
 
 // exactMax is the largest integer that JavaScript tells from its neighbours.
@@ -28,10 +30,13 @@ func (o *output) emptied() output { return output{Writer: jx.Writer{Buf: o.Buf[:
 
 // proceeds reports whether a value at a depth may still be written.
 func (o *output) proceeds(depth int) bool {
-	if len(o.Buf) > outputMax {
-		o.fail(errLongOutput)
+	switch {
+	case o.err != nil:
+	case len(o.Buf) > outputMax:
+		o.err = errLongOutput
+	default:
+		o.err = o.spend(0, depth)
 	}
-	o.fail(o.spend(0, depth))
 	return o.err == nil
 }
 
@@ -76,6 +81,10 @@ func (o *output) end(bracket byte) {
 
 // text fails for what JSON cannot hold, because a replacement would be sent again as another text.
 func (o *output) text(s []byte) {
+	if jsonscan.IsPlain(s) {
+		o.Buf = append(append(append(o.Buf, '"'), s...), '"')
+		return
+	}
 	if !utf8.Valid(s) {
 		o.fail(misfitf("has a text that JSON cannot hold: %s is not valid UTF-8", fmt.Sprintf("%.40q", s))) // The bytes may be reused.
 		return

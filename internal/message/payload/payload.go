@@ -118,13 +118,26 @@ func (s *Schemas) run(ctx context.Context, with schema, value []byte, framed boo
 	if len(value) > valueMax {
 		return Decoded{Format: Unknown, Err: errLongValue}
 	}
-	select {
-	case s.decoding <- struct{}{}:
-	case <-ctx.Done():
+	if !s.takeTurn(ctx) {
 		return Decoded{Format: Unknown, Err: ctx.Err()}
 	}
 	defer func() { <-s.decoding }()
 	return with.decode(value, framed)
+}
+
+// takeTurn first tries without waiting, because a select of two channels costs much beside the decoding of a small value.
+func (s *Schemas) takeTurn(ctx context.Context) bool {
+	select {
+	case s.decoding <- struct{}{}:
+		return true
+	default:
+	}
+	select {
+	case s.decoding <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }
 
 // budget counts the fields and elements of a value.
