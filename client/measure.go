@@ -54,22 +54,14 @@ func (a Admin) LocateRelative(ctx context.Context, stream, topic galgo.Identifie
 // TimeOffset is the offset of a record time in a partition.
 type TimeOffset struct {
 	Offset uint64
-	// Sampled means that only samples of the older records were read. So some may lie before Offset whose producer's clock was
-	// more than 10 s ahead.
-	Sampled bool
 }
 
 // LocateRecordTime returns the offset of [AtRecordTime] in each partition.
 func (a Admin) LocateRecordTime(ctx context.Context, stream, topic galgo.Identifier, t time.Time, partitions ...uint32) ([]TimeOffset, error) {
-	return a.searchTime(ctx, stream, topic, AtTime(t).strategy(), false, partitions)
+	return a.searchTime(ctx, stream, topic, AtTime(t).strategy(), partitions)
 }
 
-// EstimateRecordTime is LocateRecordTime without the long first search of a large partition, which it may sample.
-func (a Admin) EstimateRecordTime(ctx context.Context, stream, topic galgo.Identifier, t time.Time, partitions ...uint32) ([]TimeOffset, error) {
-	return a.searchTime(ctx, stream, topic, AtTime(t).strategy(), true, partitions)
-}
-
-func (a Admin) searchTime(ctx context.Context, stream, topic galgo.Identifier, from galgo.PollingStrategy, maySample bool, partitions []uint32) ([]TimeOffset, error) {
+func (a Admin) searchTime(ctx context.Context, stream, topic galgo.Identifier, from galgo.PollingStrategy, partitions []uint32) ([]TimeOffset, error) {
 	call := describe("find offsets in", stream, "/", topic)
 	if err := checkTarget(call, stream, topic); err != nil {
 		return nil, err
@@ -79,11 +71,11 @@ func (a Admin) searchTime(ctx context.Context, stream, topic galgo.Identifier, f
 		targets[i] = wire.MeasureTarget{Partition: id, From: from}
 	}
 	answers, err := searchTogether(ctx, a.c, call, wire.CommandMeasure, targets, decodeJSON[[]positions.Answer], func(some []wire.MeasureTarget) schema.Body {
-		return wire.MeasureRequest{Stream: stream, Topic: topic, Targets: some, MaySample: maySample}
+		return wire.MeasureRequest{Stream: stream, Topic: topic, Targets: some}
 	})
 	var found []TimeOffset
 	for _, answer := range answers {
-		found = append(found, TimeOffset{answer.Offset, answer.Sampled})
+		found = append(found, TimeOffset{answer.Offset})
 	}
 	return found, err
 }

@@ -127,7 +127,7 @@ func (q Queue) Seek(ctx context.Context, s QueueSeek) ([]QueueMove, error) {
 	case atBeginning, atTime:
 		r.To = s.To.strategy()
 	case atRecordTime:
-		r.To, r.Clock = galgo.FromTimestamp(s.To.value), string(clocks.ExactClock)
+		r.To, r.Clock = galgo.FromTimestamp(s.To.value), string(clocks.ProducerClock)
 	case atOffset:
 		r.To = galgo.FromOffset(s.To.value)
 	case beforeEnd:

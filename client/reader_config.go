@@ -58,8 +58,6 @@ type ReaderConfig struct {
 	// OnStalled is called once when the servers have kept a partition waiting at an offset for 5 s, as they do without a primary,
 	// or while the store of cold messages is away. The reader keeps retrying, and reads the other partitions.
 	OnStalled func(p TopicPartition, offset uint64)
-	// OnSampled lets [AtRecordTime] search as [Admin.EstimateRecordTime] does, and is called when that has sampled.
-	OnSampled func()
 	// OnIdle is called before the reader waits for the server. A program that buffers its output can flush it here.
 	OnIdle func()
 }

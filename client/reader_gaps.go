@@ -19,11 +19,9 @@ func (p Position) isTime() bool { return p.kind == atTime || p.kind == atRecordT
 // offsetsAt finds a record time.
 func (t *readerTopic) offsetsAt(ctx context.Context, µs uint64, ids []uint32) ([]uint64, error) {
 	offsets := make([]uint64, len(ids))
-	answers, err := t.client.Admin().searchTime(ctx, t.key.stream, t.key.topic, galgo.FromTimestamp(µs), t.cfg.OnSampled != nil, ids)
+	answers, err := t.client.Admin().searchTime(ctx, t.key.stream, t.key.topic, galgo.FromTimestamp(µs), ids)
 	for i, a := range answers {
-		if offsets[i] = a.Offset; a.Sampled && t.cfg.OnSampled != nil {
-			t.cfg.OnSampled()
-		}
+		offsets[i] = a.Offset
 	}
 	return offsets, t.failure(err)
 }

@@ -108,7 +108,8 @@ type PollRequest struct {
 	OwnerEpoch   uint64         // The generation of the group since which the member owns the partition.
 	Strategy     galgo.PollingStrategy
 	Below        uint64 // See partition.PollRequest.
-	Uploads      bool   // See partition.PollRequest. Count must be 0.
+	SkipsOlder   bool   // See partition.PollRequest. Count must be 0.
+	NotBefore    int64  // See partition.PollRequest.
 	Uncommitted  bool   // See partition.PollRequest.
 	EarlyCommits bool   // See partition.PollRequest. A node without the partition ignores it.
 	SkipRemains  bool   // See partition.PollRequest.

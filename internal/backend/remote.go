@@ -43,11 +43,16 @@ const (
 	ReadMessages
 	// ReadArrival waits a short time for new messages, if the last applied op is Value.
 	ReadArrival
-	// ReadUploads runs a PollRequest with Uploads.
+	// ReadUploads is what release 0.5.0 asks before a search by time. It gets an empty list, and then reads all messages.
 	ReadUploads
 	// ReadForecast counts what Change would delete, at the time Value.
 	ReadForecast
+	// ReadTimes runs a PollRequest with SkipsOlder, whose NotBefore is in Value. It needs level 7.
+	ReadTimes
 )
+
+// IsPoll reports whether a read of this kind has a plan, which is read outside the event loop.
+func (k ReadKind) IsPoll() bool { return k == ReadMessages || k == ReadTimes }
 
 // Read is a read that one node's replica serves for a client of another node.
 type Read struct {

@@ -146,9 +146,6 @@ func (b *Broker) random() uint64 {
 // NewReaders returns the limits of the node's merged readers. Call it once.
 func (b *Broker) NewReaders() *fetch.Readers { return b.fetch.NewReaders() }
 
-// Times returns what searches by time have scanned.
-func (b *Broker) Times() *fetch.TimeIndex { return b.fetch.Times() }
-
 // Admit takes a connection slot; see limits.Slots.Admit. After a refusal it closes the oldest connection that has sent
 // no request within the timeout, which frees a slot for the next client.
 func (b *Broker) Admit(address string, timeout time.Duration, close func()) *limits.Slot {

@@ -13,8 +13,6 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
-	"galgo/internal/message/batch"
-	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )
@@ -100,46 +98,6 @@ func TestLagIsKnownWhileTheStoreIsAway(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestSearchByTimePassesOverUploads(t *testing.T) {
-	r := newRig(t)
-	r.makeTopic(1)
-	s := r.conn.Sessionless(new(r.root()), "")
-	var uploads []partition.UploadTimes
-	for i, ms := range []uint64{10, 50, 20, 50, 30} {
-		b, _ := batch.Append(nil, []galgo.Message{{Payload: []byte("a"), Timestamp: ms * 1000}})
-		r.sendBatch(s, galgo.ToPartition(0), 0, b)
-		newest, _ := new(compression.Expander).NewestTime(b)
-		uploads = append(uploads, partition.UploadTimes{Base: uint64(i), Next: uint64(i + 1), Newest: newest})
-	}
-	uploads[3].Newest = 90 // as with an aborted record
-	stats, _ := r.node.Stats(1)
-	stats.UploadedBytes = 1
-	var read []uint64
-	r.node.Between(func() {
-		r.node.OnStats = func(uint64) (partition.Snapshot, bool, bool) { return stats, true, true }
-		r.node.OnPoll = func(q backend.PollRequest, done func(backend.PollReply)) bool {
-			if reply := r.node.Read(q); q.Uploads {
-				q.Plan.Uploads = uploads[:4]
-				done(reply)
-			} else {
-				read = append(read, q.Strategy.Value)
-			}
-			return q.Uploads
-		}
-	})
-	p, _ := r.node.View().PartitionOf(1)
-	for ms, want := range map[int64]struct {
-		offset int64
-		read   []uint64
-	}{10: {0, []uint64{0}}, 20: {1, []uint64{1}}, 51: {-1, []uint64{3, 4}}, fetch.Newest: {1, []uint64{4, 3, 1}}} {
-		read = nil
-		offset, _, code := r.conn.Fetcher().SearchTime(t.Context(), new(fetch.ServerLog(p)), fetch.Span{End: 5}, ms)
-		if code != galgo.CodeOK || offset != want.offset || !slices.Equal(read, want.read) {
-			t.Errorf("time %d: offset %d, %v, after reads of %d; want %+v", ms, offset, code, read, want)
-		}
-	}
 }
 
 // The cache has room for one block, and each partition is one.
@@ -241,7 +199,7 @@ func TestSeeksOverlapColdPartitions(t *testing.T) {
 		},
 		"group": func(r *rig, _ *broker.Session) galgo.Code {
 			p, _ := r.node.View().PartitionOf(1)
-			_, code := r.conn.Consumer().PlanSeek(r.t.Context(), r.node.View(), &metadata.ConsumerGroup{Stream: p.Stream, Topic: p.Topic}, ids, at, position.ExactClock)
+			_, code := r.conn.Consumer().PlanSeek(r.t.Context(), r.node.View(), &metadata.ConsumerGroup{Stream: p.Stream, Topic: p.Topic}, ids, at, position.ProducerClock)
 			return code
 		},
 		"locate": func(r *rig, s *broker.Session) galgo.Code {

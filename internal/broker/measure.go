@@ -21,17 +21,13 @@ type Question struct {
 }
 
 // Measure answers questions about the offsets of a topic. It needs the permission to poll.
-func (q *Query) Measure(stream, topic galgo.Identifier, questions []Question, maySample bool) ([]position.Answer, galgo.Code) {
+func (q *Query) Measure(stream, topic galgo.Identifier, questions []Question) ([]position.Answer, galgo.Code) {
 	t, code := fetch.FindServedTopic(q.view, stream, topic)
 	switch {
 	case code != galgo.CodeOK:
 		return nil, code
 	case !q.view.Allows(q.by.Actor, metadata.RulePoll, t.Stream, t.ID):
 		return nil, galgo.CodeUnauthorized
-	}
-	clock := position.ExactClock
-	if maySample {
-		clock = position.ProducerClock
 	}
 	answers := make([]position.Answer, len(questions))
 	code = q.conn.fetcher.Overlap(q.ctx, len(questions), func(i int) (code galgo.Code) {
@@ -42,7 +38,7 @@ func (q *Query) Measure(stream, topic galgo.Identifier, questions []Question, ma
 		code = galgo.CodeTransientNotAccepted
 		q.conn.fetcher.Paced(q.ctx, q.by.Actor.User, func() {
 			if !q.conn.waiter.Expired() {
-				answers[i], code = answer(q.ctx, &q.conn.fetcher, p, &questions[i], clock)
+				answers[i], code = answer(q.ctx, &q.conn.fetcher, p, &questions[i])
 			}
 		})
 		return code
@@ -50,9 +46,10 @@ func (q *Query) Measure(stream, topic galgo.Identifier, questions []Question, ma
 	return answers, code
 }
 
-func answer(ctx context.Context, f *fetch.Fetcher, p *metadata.Partition, q *Question, clock position.Clock) (a position.Answer, _ galgo.Code) {
-	spot, span, code := f.Locate(ctx, p, q.From, clock)
-	switch a.Offset, a.Sampled = spot.Offset, spot.Sampled; {
+func answer(ctx context.Context, f *fetch.Fetcher, p *metadata.Partition, q *Question) (a position.Answer, _ galgo.Code) {
+	spot, span, code := f.Locate(ctx, p, q.From, position.ProducerClock)
+	a.Offset = spot.Offset
+	switch {
 	case code != galgo.CodeOK:
 		return a, code
 	case q.Skip < 0:

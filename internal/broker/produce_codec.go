@@ -33,6 +33,7 @@ func (b *Broker) compress(sent *Batch) {
 		stored = b.CompressAtEntry(sent.To.group, sent.Records)
 	} else {
 		stored = b.compression.Compress(sent.Records, sent.To.codec)
+		b.noteNewestTime(stored, sent.Records)
 	}
 	if len(stored) < len(sent.Records) {
 		sent.Records, sent.Borrowed, sent.Memory = stored, false, nil
@@ -58,7 +59,16 @@ func (b *Broker) CompressAtEntry(group uint64, sent batch.Batch) batch.Batch {
 	if asks {
 		return sent
 	}
-	return b.compression.CompressAtEntry(sent, group)
+	stored := b.compression.CompressAtEntry(sent, group)
+	b.noteNewestTime(stored, sent)
+	return stored
+}
+
+// noteNewestTime spares each replica the decompression of a batch for its index.
+func (b *Broker) noteNewestTime(compressed, plain batch.Batch) {
+	if b.backend.View().Level().Has(schema.IndexedTimes) {
+		compression.NoteNewestTime(compressed, plain)
+	}
 }
 
 // Compression returns the pool with which the node compresses and decompresses.

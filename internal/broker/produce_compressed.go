@@ -47,6 +47,7 @@ func (d *Destination) KeepCompressed(b Batch, sent batch.Batch) Batch {
 	if sent.IsCompressed() {
 		c, _ := sent.Compressed()
 		if codec := compression.Codec(c.Codec); StoredCodec(d.topic, codec) == codec {
+			d.broker.noteNewestTime(sent, b.Records)
 			b.Records, b.To.codec = sent, compression.None
 		}
 	}

@@ -289,13 +289,13 @@ func TestALargeTopicIsSearchedInFull(t *testing.T) {
 	ahead := time.Now().Add(30 * time.Minute)
 	noError(t, w.Write(t.Context(), slices.Repeat([]galgo.Record{{Partition: id, Key: key, Value: make([]byte, 1<<19), Time: ahead}}, 540)...))
 	noError(t, w.Write(t.Context(), galgo.Record{Partition: id, Key: stray}))
-	if found, err := r.Client().Admin().EstimateRecordTime(t.Context(), galgo.NamedID("s"), galgo.NamedID("t"), ahead, id); err != nil || found[0].Offset != 0 {
+	if found, err := r.Client().Admin().LocateRecordTime(t.Context(), galgo.NamedID("s"), galgo.NamedID("t"), ahead, id); err != nil || found[0].Offset != 0 {
 		t.Errorf("the time of the first message is at %+v, %v", found, err)
 	}
 	r.Do("POST"+toolsTopic+"/messages", fmt.Sprintf(`{"messages":[{"key":%q,"tombstone":true}]}`, stray)).Want(200, `"offset":541`, "could not be searched")
 }
 
-func TestASampledSearchSaysSo(t *testing.T) {
+func TestASearchByTimeFindsOneMessageThatIsAhead(t *testing.T) {
 	testenv.Long(t)
 	r := newToolsRig(t, 1)
 	w := client.NewWriter(r.Client(), client.WriterConfig{Topic: "s.t"})
@@ -305,14 +305,9 @@ func TestASampledSearchSaysSo(t *testing.T) {
 	noError(t, w.Write(t.Context(), records...))
 	r.commit(1)
 	at := time.Now().Add(30 * time.Minute).UTC().Format(time.RFC3339)
-	for _, line := range []string{"consume s.t --to end --from ", "group seek g --dry-run --to "} {
-		if got := must(t, r.environ, line+at).stderr; !strings.Contains(got, "--clock exact") {
-			t.Errorf("%s says %q", line, got)
-		}
-	}
-	r.Do("GET"+toolsTopic+"/messages?time="+at, "").Want(200, `"time_sampled":true`)
-	r.Do("POST"+toolsTopic+"/groups/g/seek", `{"dry_run":true,"time":"`+at+`"}`).Want(200, `"to_offset":540,`, `"time_sampled":true`)
-	r.Do("POST"+toolsTopic+"/groups/g/seek", `{"dry_run":true,"clock":"exact","time":"`+at+`"}`).Want(200, `"to_offset":3,`)
+	r.Do("GET"+toolsTopic+"/messages?count=1&time="+at, "").Want(200, `"offset":3,`)
+	r.Do("POST"+toolsTopic+"/groups/g/seek", `{"dry_run":true,"time":"`+at+`"}`).Want(200, `"to_offset":3,`)
+	r.wantValues("-n 1 --from "+at, "ahead")
 	r.wantValues("-n 1 --clock exact --from "+at, "ahead")
 }
 

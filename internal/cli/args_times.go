@@ -22,7 +22,7 @@ func timeOfMicros(µs uint64) time.Time { return time.UnixMicro(int64(min(µs, 1
 
 func registerClock(fs *flagSet, clock *position.Clock) {
 	*clock = position.ProducerClock
-	fs.Var(clock, "clock", "what a time means: producer for the message's own, as in Kafka, exact for that without sampling, or server for when it was stored")
+	fs.Var(clock, "clock", "what a time means: producer for the message's own, as in Kafka, or server for when it was stored")
 }
 
 // parseSpan reads a length of time, which may have days and weeks.

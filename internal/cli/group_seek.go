@@ -99,7 +99,6 @@ func seekToTime(µs uint64, clock position.Clock) seekTo {
 		own, err := topic.searchOwnTimes(ctx, ids, µs, clock)
 		for i, found := range own {
 			s := &steps[i]
-			s.Sampled = found.Sampled
 			if min(found.Offset, stored[i].End) != s.To {
 				s.To, s.Other = found.Offset, &stored[i].Offset
 			}
@@ -170,7 +169,6 @@ type seekStep struct {
 	Passed    uint64  `json:"messages_passed_over"`
 	AtMost    bool    `json:"at_most,omitempty"`
 	Other     *uint64 `json:"other_clock_offset,omitempty"` // by the server's clock, if that differs
-	Sampled   bool    `json:"time_sampled,omitempty"`
 
 	at    partitionRef
 	group galgo.Identifier
@@ -300,9 +298,6 @@ func seekAll(ctx context.Context, e *env, c *client.Client, parts []groupPart, o
 	}
 	if i := slices.IndexFunc(all, func(s seekStep) bool { return s.Other != nil }); i >= 0 {
 		e.say("The messages' own times differ from when they were stored: --clock server gives offset %d in %s, instead of %d.", *all[i].Other, all[i].place(), all[i].To)
-	}
-	if slices.ContainsFunc(all, func(s seekStep) bool { return s.Sampled }) {
-		noteSampled(e)
 	}
 	return e.print(all, seekTable(all))
 }

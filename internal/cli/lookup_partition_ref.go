@@ -139,15 +139,11 @@ func startsAt(ids []uint32, from galgo.PollingStrategy) (starts []client.PollSta
 	return starts
 }
 
-// searchOwnTimes returns where the messages from a time on begin in some partitions of the topic, by their own times. It lets the
-// server sample with position.ProducerClock. It returns nil for position.ServerClock.
+// searchOwnTimes returns where the messages from a time on begin in some partitions of the topic, by their own times. It returns
+// nil for position.ServerClock.
 func (p partitionRef) searchOwnTimes(ctx context.Context, ids []uint32, µs uint64, clock position.Clock) ([]client.TimeOffset, error) {
-	search := p.client.Admin().LocateRecordTime
-	switch clock {
-	case position.ServerClock:
+	if clock == position.ServerClock {
 		return nil, nil
-	case position.ProducerClock:
-		search = p.client.Admin().EstimateRecordTime
 	}
-	return search(ctx, p.stream, p.topic, timeOfMicros(µs), ids...)
+	return p.client.Admin().LocateRecordTime(ctx, p.stream, p.topic, timeOfMicros(µs), ids...)
 }

@@ -36,8 +36,3 @@ func noteClocks(ctx context.Context, e *env, topic partitionRef, partitions uint
 	}
 	return false
 }
-
-// noteSampled says that a search by time has not read all older messages.
-func noteSampled(e *env) {
-	e.say("Older messages were only sampled for that time, so some whose clock was ahead may be passed. --clock exact reads them all, which takes long the first time.")
-}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"galgo/client"
@@ -77,7 +76,7 @@ func (f *consumeFlags) run(ctx context.Context, e *env, topics []string) error {
 			if err != nil {
 				return err
 			}
-			f.noteTimes(limited, e, c, topic, &cfg)
+			f.noteTimes(limited, e, c, topic)
 			for _, p := range cfg.Partitions {
 				if p >= topic.Partitions {
 					return errNoPartition(topic, p)
@@ -118,10 +117,7 @@ func (f *consumeFlags) readingInto(e *env, out *recordPrinter) (func(c *client.C
 }
 
 // noteTimes says what the times of the flags may miss in a topic.
-func (f *consumeFlags) noteTimes(ctx context.Context, e *env, c *client.Client, topic client.TopicRef, cfg *client.ReaderConfig) {
-	if f.clock == position.ProducerClock {
-		cfg.OnSampled = sync.OnceFunc(func() { noteSampled(e) })
-	}
+func (f *consumeFlags) noteTimes(ctx context.Context, e *env, c *client.Client, topic client.TopicRef) {
 	for _, µs := range f.times {
 		if noteClocks(ctx, e, partitionOfTopic(c, topic), topic.Partitions, µs) {
 			break

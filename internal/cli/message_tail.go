@@ -61,7 +61,7 @@ func (f *tailFlags) run(ctx context.Context, e *env, args []string) error {
 		r, cfg := newReading(c, "tail"), client.ReaderConfig{Topics: []string{topic.Name}, Start: client.End()}
 		if start != client.End() {
 			earlier := client.ReaderConfig{Topics: cfg.Topics, Start: start, End: client.End()}
-			f.consume.noteTimes(limited, e, c, topic, &earlier)
+			f.consume.noteTimes(limited, e, c, topic)
 			r.begin = (&backlog{next: r, cfg: earlier, last: int(f.last)}).printBefore
 		}
 		return r.run(ctx, cfg)

@@ -237,9 +237,6 @@ func (t trimTarget) plan(ctx context.Context, e *env, c *client.Client, clock po
 func (t trimTarget) locate(ctx context.Context, topic partitionRef, ids []uint32, clock position.Clock) ([]position.Spot, error) {
 	starts := startsAt(ids, t.to)
 	if t.to.Kind == galgo.PollFromTimestamp {
-		if clock == position.ProducerClock { // A sample could delete messages that the user wants kept.
-			clock = position.ExactClock
-		}
 		own, err := topic.searchOwnTimes(ctx, ids, t.to.Value, clock)
 		if err != nil {
 			return nil, err

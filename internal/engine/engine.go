@@ -447,7 +447,7 @@ func (e *Engine) poll(req backend.PollRequest, done func(backend.PollReply)) {
 func partitionPoll(req backend.PollRequest) partition.PollRequest {
 	return partition.PollRequest{
 		Kind: req.Kind, Key: req.Key, Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes, Below: req.Below,
-		Uncommitted: req.Uncommitted, EarlyCommits: req.EarlyCommits, Uploads: req.Uploads, SkipRemains: req.SkipRemains,
+		Uncommitted: req.Uncommitted, EarlyCommits: req.EarlyCommits, SkipsOlder: req.SkipsOlder, NotBefore: req.NotBefore, SkipRemains: req.SkipRemains,
 	}
 }
 

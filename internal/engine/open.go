@@ -130,6 +130,8 @@ type Options struct {
 	SyncApart int
 	// TrustBodies is that of wal.Options, for the logs of partitions. Tests and the simulator leave it off.
 	TrustBodies bool
+	// Reproducible has compaction write the same bytes on every CPU, as a simulation needs. That is far slower.
+	Reproducible bool
 	// SegmentSize, unless 0, overrides the segment size of every topic, so that a simulation fills
 	// many segments.
 	SegmentSize uint64
@@ -308,7 +310,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 	var err error
 	sh, err = data.OpenLog(data.Config{
 		Disk: d, Clock: o.Clock, Executor: l, Cluster: cluster, Shard: uint32(i), Shards: uint32(c.System.Shards), ResumedMax: o.ResumedMax, Replication: o.replication(&e.replicas), Pipeline: c.Partition.PrepareQueueDepth,
-		WALFileSize: int64(c.WAL.FileSize), WALSpare: spares(c.WAL), Salt: o.Random(), SyncApart: o.SyncApart, TrustBodies: o.TrustBodies, Vault: o.vault, WALLimit: int64(c.WAL.Limit),
+		WALFileSize: int64(c.WAL.FileSize), WALSpare: spares(c.WAL), Salt: o.Random(), SyncApart: o.SyncApart, TrustBodies: o.TrustBodies, Reproducible: o.Reproducible, Vault: o.vault, WALLimit: int64(c.WAL.Limit),
 		TailBytes: tailBytes(&c), TailsBytes: o.Tails / int64(c.System.Shards), RecoveredBytes: int64(c.RecoveredMemory()) / int64(c.System.Shards), Files: e.files,
 		GroupDeleted: func(p vsr.GroupID, group uint32) bool { return e.members.OffsetsObsolete(uint64(p), group) }, Limits: limits{e}, Producers: o.Producers, MetadataSound: e.meta.Sound, DirectFrom: directFrom(c.Partition),
 		EndedSessions: func() func(uint64) bool {

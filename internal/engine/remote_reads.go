@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"math"
 	"slices"
 
 	"galgo"
@@ -27,16 +28,19 @@ func (l *Locator) read(r backend.Read, done func(backend.ReadResult)) {
 }
 
 func (l *Locator) poll(req backend.PollRequest, done func(backend.PollReply)) {
-	what := backend.ReadMessages
-	if req.Uploads {
-		what = backend.ReadUploads
-	}
 	req.SkipRemains = req.SkipRemains && l.engine.View().Level().Has(schema.ReportedLosses) // The previous release refuses the flag.
-	l.read(backend.Read{What: what, PollRequest: req}, func(r backend.ReadResult) {
+	read := backend.Read{What: backend.ReadMessages, PollRequest: req}
+	if req.SkipsOlder && l.engine.View().Level().Has(schema.IndexedTimes) {
+		read.What, read.Value = backend.ReadTimes, uint64(req.NotBefore)
+	}
+	l.read(read, func(r backend.ReadResult) {
 		p, exists := l.engine.View().PartitionOf(req.Group)
 		if !exists || r.Outcome != backend.ReadServed {
 			done(backend.PollReply{Code: galgo.CodeTransientNotAccepted})
 			return
+		}
+		if req.SkipsOlder && read.What != backend.ReadTimes { // The previous release has no index, so any message may have the time.
+			r.Messages.Times = partition.TimeRange{From: req.Strategy.Value, To: r.Stats.HighWatermark(), Passed: math.MinInt64}
 		}
 		plan := req.Plan
 		plan.Receive(req.Group, r.Messages)
@@ -156,13 +160,9 @@ func (l *Locator) serve(d *data.Shard, r *backend.Read, lenient bool) (result ba
 		if !l.engine.View().Level().Has(schema.OneRetention) { // The previous release would show it as a stored offset.
 			result.Consumers = slices.DeleteFunc(result.Consumers, func(c partition.Consumer) bool { return c.Offset == partition.NoOffset })
 		}
-	case r.What == backend.ReadUploads:
-		var plan partition.Plan
-		served = d.Poll(id, partition.PollRequest{Strategy: r.Strategy, Uploads: true}, &plan) == galgo.CodeOK
-		result.Messages.Uploads = plan.Uploads
-	case r.What == backend.ReadMessages:
+	case r.What.IsPoll():
 		req := partitionPoll(r.PollRequest)
-		req.Lenient = lenient
+		req.Lenient, req.SkipsOlder, req.NotBefore = lenient, r.What == backend.ReadTimes, int64(r.Value)
 		result.Code = d.Poll(id, req, r.Plan)
 		served = result.Code != galgo.CodeTransientNotAccepted
 	}

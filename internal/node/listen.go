@@ -137,10 +137,6 @@ func (n *Node) serveAll(ctx context.Context, listeners []transport.Listener) err
 	all, ctx := errgroup.WithContext(ctx)
 	defer n.issuers.Watch(ctx, n.broker)()
 	all.Go(func() error { n.issuers.RefreshKeys(ctx); return nil })
-	if n.owned != nil {
-		n.loadTimes()
-		all.Go(func() error { n.saveTimes(ctx); return nil })
-	}
 	for _, l := range listeners {
 		all.Go(func() error { return n.iggy.Serve(ctx, l) })
 	}

@@ -38,12 +38,9 @@ type (
 	ColdNotes = segment.ColdNotes
 	// Pending is the error of a read that has to wait for the object store.
 	Pending = segment.Pending
-	// UploadTimes bounds the times in an uploaded segment.
-	UploadTimes = segment.UploadTimes
+	// TimeRange is the next step of a search by the producers' times.
+	TimeRange = segment.TimeRange
 )
-
-// UploadTimesMax is the most segments in Plan.Uploads.
-const UploadTimesMax = segment.UploadTimesMax
 
 // PendingPauseMax is the longest pause of a reader between two polls that end with a Pending.
 const PendingPauseMax = segment.PendingPauseMax
@@ -66,8 +63,9 @@ type PollRequest struct {
 	// Unless Below is 0, PollLast selects the last messages below this offset, and PollFromOffset sets Plan.Tally for
 	// the messages up to it.
 	Below uint64
-	// Uploads makes PollFromOffset set Plan.Uploads.
-	Uploads bool
+	// SkipsOlder makes PollFromOffset set Plan.Times for the time NotBefore; see segment.Query.
+	SkipsOlder bool
+	NotBefore  int64
 	// Uncommitted includes the messages of open and aborted transactions, like Kafka's read_uncommitted.
 	Uncommitted bool
 	// EarlyCommits includes the transactions of NoteCommit. Other replicas may not show those yet, so it is only for
@@ -97,7 +95,7 @@ func (m *Machine) Poll(req PollRequest, p *Plan) galgo.Code {
 	code := galgo.CodeOK
 	switch req.Strategy.Kind {
 	case galgo.PollFromOffset:
-		q.From, q.TallyBelow, q.Uploads = req.Strategy.Value, req.Below, req.Uploads
+		q.From, q.TallyBelow, q.SkipsOlder, q.NotBefore = req.Strategy.Value, req.Below, req.SkipsOlder, req.NotBefore
 	case galgo.PollFromTimestamp:
 		q.From, q.ByTime = req.Strategy.Value, true
 	case galgo.PollFirst:

@@ -219,7 +219,8 @@ func (n *node) start() {
 	revoking := make(chan struct{}, 1)
 	d, eraseAfter := n.manageSpace()
 	e, err := engine.Open(d, engine.Options{
-		Members: members, MachineBoot: n.machineBoot(), Gap: gapOffsets, LevelServed: n.levelServed(),
+		Reproducible: true,
+		Members:      members, MachineBoot: n.machineBoot(), Gap: gapOffsets, LevelServed: n.levelServed(),
 		Revoking: func() {
 			select {
 			case revoking <- struct{}{}:

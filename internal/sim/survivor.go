@@ -29,7 +29,8 @@ type survivor struct {
 func (s *survivor) options() engine.Options {
 	p := &s.w.plan
 	return engine.Options{
-		Members: groups.NewMembers(metadata.Home{}, p.config.ConsumerGroup.RebalancingTimeout), Gap: gapOffsets, Keys: s.keys, Config: p.config, Timing: p.timing,
+		Reproducible: true,
+		Members:      groups.NewMembers(metadata.Home{}, p.config.ConsumerGroup.RebalancingTimeout), Gap: gapOffsets, Keys: s.keys, Config: p.config, Timing: p.timing,
 		Node: s.id, Nodes: p.founders, Disk: s.admission.disk, MemberID: s.admission.memberID, Peers: s.peers,
 		Clock: s.node, Clocks: s.clocks, Random: s.rngs[nodeEngine].Uint64,
 		Tails: p.tails, SegmentFiles: p.files, UnsyncedSegments: p.unsynced, SegmentSize: p.segments, Producers: p.work.producers, Ranges: p.work.transactions.ranges,

@@ -3,7 +3,6 @@ package tier
 import (
 	"context"
 	"errors"
-	"math"
 	"sort"
 	"time"
 
@@ -95,9 +94,9 @@ func (f *file) mapOf(ctx context.Context, u partition.Upload) (*archive.Map, err
 
 // describe returns the upload that the file would be in a series, and its map.
 func (f *file) describe(ctx context.Context, series archive.SeriesID) (partition.Upload, *archive.Map, error) {
-	u := f.named(partition.Upload{Newest: math.MinInt64, Layout: f.Layout}, series)
+	u := f.named(partition.Upload{Newest: compression.NoTime, Layout: f.Layout}, series)
 	var expander compression.Expander
-	m, err := f.computeMap(ctx, u.Layout, func(b batch.Batch) { u.Newest = max(u.Newest, boundOfTimes(&expander, b)) })
+	m, err := f.computeMap(ctx, u.Layout, func(b batch.Batch) { u.Newest = max(u.Newest, expander.NewestTime(b)) })
 	if err == nil {
 		u.Sum, u.Pieces = m.Sum(), m.Pieces()
 	}
@@ -127,16 +126,3 @@ func (f *file) asSource(m *archive.Map) source {
 
 // contest has the replicas vote on all batches of the segment.
 func (f *file) contest() { f.Replicas.Contest(f.group, f.at, f.size()) }
-
-// boundOfTimes returns a time in ms that no message of a batch exceeds. The highest one makes every search by time read the
-// segment, which then also reports a batch that is corrupt.
-func boundOfTimes(expander *compression.Expander, b batch.Batch) int64 {
-	if b.IsCompressed() && buffer.IsOversize(b.PolledSize()) { // The node has no room to decompress it beside the upload.
-		return math.MaxInt64
-	}
-	newest, err := expander.NewestTime(b)
-	if err != nil {
-		return math.MaxInt64
-	}
-	return newest
-}

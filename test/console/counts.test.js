@@ -48,10 +48,3 @@ test('a move to a time says when the clocks differ', async (t) => {
   await tab.sees('0 → 0', tab.dialog);
   await node.shell((await tab.commands())[0]);
 });
-
-test('a read that has only sampled the times says so', async (t) => {
-  const tab = await visit(t, '#/');
-  await amend(tab, /orders\/messages\?/, (json) => Object.assign(json, { time_sampled: true }));
-  await tab.go(topic.address);
-  await tab.sees(/estimate/);
-});

@@ -12,16 +12,19 @@ type Clock string
 const (
 	// ProducerClock is the time that Kafka's clients see: the message's own, unless it has none or its topic has LogAppendTime.
 	ProducerClock Clock = "producer"
-	// ExactClock is ProducerClock for a search that never samples, however much it has to read.
-	ExactClock Clock = "exact"
 	// ServerClock is when the server stored the message.
 	ServerClock Clock = "server"
 )
 
 // Set parses the name of a clock.
 func (c *Clock) Set(name string) error {
-	if *c = Clock(strings.ToLower(name)); *c != ProducerClock && *c != ExactClock && *c != ServerClock {
-		return errors.New("want producer for the message's own time, exact for that without sampling, or server for when it was stored")
+	switch strings.ToLower(name) {
+	case "producer", "exact":
+		*c = ProducerClock
+	case "server":
+		*c = ServerClock
+	default:
+		return errors.New("want producer for the message's own time, or server for when it was stored")
 	}
 	return nil
 }

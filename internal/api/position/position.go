@@ -13,8 +13,6 @@ type Spot struct {
 	Offset uint64 // of the first message; End if there is none
 	End    uint64 // the offset that the next message to be sent will get
 	Time   uint64 // server time of the first message in µs; 0 if there is none
-	// Sampled means that a search by time has not read all earlier messages, of which some may have that time or a later one.
-	Sampled bool
 }
 
 // Unread returns the number of offsets from the spot to the end. Some may have no message; see Retained.
@@ -62,7 +60,6 @@ func (c Count) Plus(other Count) Count {
 
 // Answer is an offset that a client has asked for, and the messages that were counted from there.
 type Answer struct {
-	Offset  uint64 `json:"offset"`
-	Sampled bool   `json:"sampled,omitempty"` // see Spot
+	Offset uint64 `json:"offset"`
 	Count
 }

@@ -230,9 +230,6 @@ func (c queueCall) planSeek(r adminapi.QueueSeek) (_ []adminapi.QueueMove, none 
 }
 
 func (c queueCall) locate(p *metadata.Partition, to galgo.PollingStrategy, clock position.Clock) (offset, end uint64, failure galgo.Code) {
-	if clock == position.ProducerClock { // A sample could finish messages that the user wants delivered.
-		clock = position.ExactClock
-	}
 	f := c.Conn().Fetcher()
 	find := func() {
 		spot, span, code := f.Locate(c.Context(), p, to, clock)

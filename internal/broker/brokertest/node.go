@@ -557,6 +557,7 @@ func (n *Node) Read(req backend.PollRequest) backend.PollReply {
 	}
 	return backend.PollReply{Code: p.Poll(partition.PollRequest{
 		Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes, Kind: req.Kind, Key: req.Key, Below: req.Below, SkipRemains: req.SkipRemains,
+		SkipsOlder: req.SkipsOlder, NotBefore: req.NotBefore,
 	}, req.Plan)}
 }
 

@@ -59,16 +59,14 @@ type Config struct {
 
 // Service creates the fetchers of a node. It is safe for concurrent use.
 type Service struct {
-	access      *access.Service
-	cfg         Config
-	readAheads  *semaphore.Weighted // never waited for
-	times       TimeIndex
-	uploadTimes TimeIndex // within uploaded segments; it is not saved
-	keys        keyChecks
-	jobKeys     jobChecks
-	samples     keySamples
-	scanners    sync.Map     // user id to *scanner
-	unfinished  atomic.Int64 // bytes; see complete
+	access     *access.Service
+	cfg        Config
+	readAheads *semaphore.Weighted // never waited for
+	keys       keyChecks
+	jobKeys    jobChecks
+	samples    keySamples
+	scanners   sync.Map     // user id to *scanner
+	unfinished atomic.Int64 // bytes; see complete
 }
 
 func New(cfg Config) *Service {
@@ -199,7 +197,7 @@ func (f *Fetcher) PeekAs(ctx context.Context, p *metadata.Partition, request bac
 	return s, span, code
 }
 
-// scan reads without a consumer. It checks no permission and charges no memory. use is called if there are messages, a tally or uploads,
+// scan reads without a consumer. It checks no permission and charges no memory. use is called if there are messages, a tally or a range of times,
 // and needs Messages.Keep to keep them. Batches of records with a codec in passThrough stay compressed. A read that
 // lacks cold messages returns the span with its error.
 func (f *Fetcher) scan(ctx context.Context, p *metadata.Partition, request backend.PollRequest, passThrough compression.Codecs, use func(*Messages)) (span Span, code galgo.Code) {
@@ -238,7 +236,7 @@ func (f *Fetcher) scanOnce(ctx context.Context, p *metadata.Partition, request b
 	if m.Count > 0 {
 		f.scanned += int64(max(m.Bytes, scanCostMin))
 	}
-	if m.Count > 0 || m.plan.Tally != nil || m.plan.Uploads != nil {
+	if m.Count > 0 || m.plan.Tally != nil || request.SkipsOlder {
 		use(m)
 	}
 	return span, galgo.CodeOK

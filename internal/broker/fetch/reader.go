@@ -73,7 +73,6 @@ type Reader struct {
 	longest int // the size of a message that did not fit into the last round
 	charge  int64
 	waited  bool
-	sampled bool
 
 	turn *searchTurn // of the latest round of a search
 }
@@ -216,7 +215,7 @@ func (r *Reader) locateStops(ctx context.Context) galgo.Code {
 			return galgo.CodeOK
 		}
 		spot, _, code := r.fetcher.Locate(ctx, l.partition, justAfter(r.reading.Until), r.reading.Clock)
-		if r.sampled = r.sampled || spot.Sampled; code == galgo.CodeOK {
+		if code == galgo.CodeOK {
 			l.stop = &spot.Offset
 		}
 		return code
@@ -256,7 +255,6 @@ func (r *Reader) newCursor(ctx context.Context, p *metadata.Partition, from galg
 	}
 	f, _ := r.fetcher.backend.Stats(p.Group)
 	spot, e, code := r.fetcher.Locate(ctx, p, from, r.reading.Clock)
-	r.sampled = r.sampled || spot.Sampled
 	if from.Kind == galgo.PollFromOffset && !r.reading.Backward {
 		spot.Offset = from.Value // A deleted offset yields a gap, and a future offset is waited for.
 	}
@@ -272,9 +270,6 @@ func (r *Reader) Marks(yield func(Mark) bool) {
 		}
 	}
 }
-
-// Sampled is position.Spot.Sampled for the start in any partition.
-func (r *Reader) Sampled() bool { return r.sampled }
 
 // Created returns the creation time of the topic.
 func (r *Reader) Created() uint64 { return r.created }

@@ -18,7 +18,6 @@ type Move struct {
 	// Repeated and Skipped count messages.
 	Repeated, Skipped position.Count
 	ByServerClock     uint64 // what To would be by that clock
-	Sampled           bool   // see position.Spot
 
 	// The offsets are valid only for this consumer group, consensus group and purge generation.
 	consumerGroup     uint32
@@ -43,13 +42,13 @@ func (c *Consumer) PlanSeek(ctx context.Context, view *metadata.View, g *metadat
 		if code != galgo.CodeOK {
 			return code
 		}
-		target, span, code := c.fetcher.ByClock(ctx, p, to, clock, stored, span)
+		target, code := c.fetcher.ByClock(ctx, p, to, clock, stored, span)
 		if code != galgo.CodeOK {
 			return code
 		}
 		stats, _ := c.cfg.Backend.Stats(p.Group)
 		repeated, skipped := c.fetcher.Count(ctx, p, &stats, target.Offset, from.Offset), c.fetcher.Count(ctx, p, &stats, from.Offset, target.Offset)
-		moves[i] = Move{id, from.Offset, target.Offset, repeated, skipped, min(stored.Offset, target.End), target.Sampled, g.ID, p.Group, span.Generation}
+		moves[i] = Move{id, from.Offset, target.Offset, repeated, skipped, min(stored.Offset, target.End), g.ID, p.Group, span.Generation}
 		return galgo.CodeOK
 	})
 	if code != galgo.CodeOK {

@@ -28,7 +28,7 @@ const (
 	resultSize   = 156
 	consumerSize = 22
 	messagesSize = 36
-	uploadSize   = 32
+	timesSize    = 36
 	forecastSize = 25
 )
 
@@ -38,7 +38,7 @@ func isAlone(what backend.ReadKind) bool { return what >= backend.ReadConsumers 
 // appendRead encodes a read. Fields that its kind does not use are 0.
 //
 //	off  size  field
-//	  0     1  kind           1 to 9, plus 128 for a poll that includes uncommitted messages, and from level 7 plus 64
+//	  0     1  kind           1 to 10, plus 128 for a poll that includes uncommitted messages, and from level 7 plus 64
 //	                          for one that skips the remains of thinning
 //	  1     1  consumer kind
 //	  2     1  strategy       of a poll
@@ -79,8 +79,8 @@ func decodeRequest(b []byte) (reads []backend.Read, _ error) {
 			*n = le.Uint64(e[8+8*i:])
 		}
 		r.Count, r.Bytes = le.Uint32(e[72:]), int(min(le.Uint32(e[76:]), pollBytesMax+1))
-		if r.What < backend.ReadStats || r.What > backend.ReadForecast || isAlone(r.What) && len(b) > readSize || r.Bytes > pollBytesMax ||
-			r.What == backend.ReadMessages && r.Bytes == 0 {
+		if r.What < backend.ReadStats || r.What > backend.ReadTimes || isAlone(r.What) && len(b) > readSize || r.Bytes > pollBytesMax ||
+			r.What.IsPoll() && r.Bytes == 0 {
 			return nil, errMalformed
 		}
 		reads = append(reads, r)
@@ -141,8 +141,9 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //	kind 5  for each: kind u8, key u32, offset u64, held bytes u64, abandoned u8
 //	kind 6  code u32, messages u32, selected u32, first u64, last u64, earliest u64, then the batches;
 //	        code 58 means that the node is loading the first message from the object store
-//	kind 8  for each uploaded segment: base u64, next u64, newest i64, stored u64
+//	kind 8  nothing; only release 0.5.0 asks for it
 //	kind 9  the messages that limits would delete u64, those that compaction would u64, the displaced ones u64, at most u8
+//	kind 10 code u32, as in kind 6; from u64, to u64, passed i64, scanned u64
 func appendResult(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [][]byte) []byte {
 	s := &r.Stats
 	sealed := s.UploadedBytes|s.BacklogBytes != 0
@@ -197,16 +198,11 @@ func appendBody(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [
 	case what == backend.ReadForecast:
 		f := &r.Forecast
 		b = append(le.AppendUint64(le.AppendUint64(le.AppendUint64(b, f.Limited), f.Compacted), f.Displaced), bit(f.AtMost, 1))
-	case what == backend.ReadUploads:
-		for _, u := range m.Uploads {
-			b = le.AppendUint64(le.AppendUint64(le.AppendUint64(le.AppendUint64(b, u.Base), u.Next), uint64(u.Newest)), u.Stored)
-		}
+	case what == backend.ReadTimes:
+		b = le.AppendUint64(le.AppendUint64(le.AppendUint64(appendPollCode(b, r), m.Times.From), m.Times.To), uint64(m.Times.Passed))
+		b = le.AppendUint64(b, m.Times.Scanned)
 	case what == backend.ReadMessages:
-		code := r.Code
-		if m.Pending {
-			code = galgo.CodeTransientNotAccepted
-		}
-		b = le.AppendUint32(le.AppendUint32(le.AppendUint32(b, uint32(code)), m.Count), m.Selected)
+		b = le.AppendUint32(le.AppendUint32(appendPollCode(b, r), m.Count), m.Selected)
 		b = le.AppendUint64(le.AppendUint64(le.AppendUint64(b, m.First), m.Last), m.Earliest)
 		for _, chunk := range chunks {
 			b = append(b, chunk...)
@@ -284,22 +280,36 @@ func decodeBody(b []byte, what backend.ReadKind, r *backend.ReadResult) (ok bool
 		}
 		r.Forecast = partition.Forecast{Limited: le.Uint64(b), Compacted: le.Uint64(b[8:]), Displaced: le.Uint64(b[16:]), AtMost: b[24] == 1}
 		return true
-	case what == backend.ReadUploads:
-		for m := &r.Messages; len(b) >= uploadSize && len(m.Uploads) < partition.UploadTimesMax; b = b[uploadSize:] {
-			m.Uploads = append(m.Uploads, partition.UploadTimes{Base: le.Uint64(b), Next: le.Uint64(b[8:]), Newest: int64(le.Uint64(b[16:])), Stored: le.Uint64(b[24:])})
+	case what == backend.ReadTimes:
+		if len(b) != timesSize {
+			return false
 		}
+		r.Messages.Times = partition.TimeRange{From: le.Uint64(b[4:]), To: le.Uint64(b[12:]), Passed: int64(le.Uint64(b[20:])), Scanned: le.Uint64(b[28:])}
+		decodePollCode(b, r)
+		return r.Messages.Times.From <= r.Messages.Times.To
 	case what == backend.ReadMessages:
 		if len(b) < messagesSize {
 			return false
 		}
-		r.Code = galgo.Code(le.Uint32(b))
 		r.Messages = partition.Received{
 			Count: le.Uint32(b[4:]), Selected: le.Uint32(b[8:]), First: le.Uint64(b[12:]), Last: le.Uint64(b[20:]), Earliest: le.Uint64(b[28:]), Batches: b[messagesSize:],
 		}
-		if r.Code == galgo.CodeTransientNotAccepted {
-			r.Code, r.Messages.Pending = galgo.CodeOK, true
-		}
+		decodePollCode(b, r)
 		return (r.Messages.Count == 0) == (len(b) == messagesSize)
 	}
 	return len(b) == 0
+}
+
+func appendPollCode(b []byte, r *backend.ReadResult) []byte {
+	if r.Messages.Pending {
+		return le.AppendUint32(b, uint32(galgo.CodeTransientNotAccepted))
+	}
+	return le.AppendUint32(b, uint32(r.Code))
+}
+
+func decodePollCode(b []byte, r *backend.ReadResult) {
+	r.Code = galgo.Code(le.Uint32(b))
+	if r.Code == galgo.CodeTransientNotAccepted {
+		r.Code, r.Messages.Pending = galgo.CodeOK, true
+	}
 }

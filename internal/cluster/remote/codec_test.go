@@ -83,8 +83,8 @@ var goldenResults = []struct {
 		"24000000 3a000000 00000000 00000000 0000000000000000 0000000000000000 0600000000000000",
 	},
 	{
-		backend.ReadUploads, backend.ReadResult{Messages: partition.Received{Uploads: []partition.UploadTimes{{Base: 1, Next: 2, Newest: -1, Stored: 4}}}},
-		"20000000 0100000000000000 0200000000000000 ffffffffffffffff 0400000000000000",
+		backend.ReadTimes, backend.ReadResult{Messages: partition.Received{Times: partition.TimeRange{From: 1, To: 2, Passed: -1, Scanned: 3}}},
+		"24000000 00000000 0100000000000000 0200000000000000 ffffffffffffffff 0300000000000000",
 	},
 }
 

@@ -39,7 +39,7 @@ type link struct {
 
 func (r *Reader) send(to membership.NodeID, q *read) {
 	switch {
-	case q.What == backend.ReadMessages:
+	case q.What.IsPoll():
 		r.sendPoll(to, q)
 	case isAlone(q.What):
 		r.call(to, []*read{q}, readTimeout, func(bool) {})

@@ -84,7 +84,7 @@ func (s *Server) HandleCall(from membership.NodeID, body []byte, respond func([]
 	switch {
 	case err != nil || from >= membership.NodesMax:
 		respond(nil)
-	case reads[0].What == backend.ReadMessages:
+	case reads[0].What.IsPoll():
 		s.queuePoll(&s.nodes[from], queuedPoll{reads[0], respond})
 	case reads[0].What == backend.ReadArrival:
 		s.watch(&s.nodes[from], reads[0], respond)
@@ -219,7 +219,7 @@ func (s *Server) poll(read backend.Read, into *pollBuffer) []byte {
 			r.Messages = partition.Received{Pending: true, Earliest: plan.First}
 			return appendResult(nil, read.What, &r, nil)
 		case err == nil:
-			r.Messages = partition.Received{Count: reply.Count, First: reply.First, Last: reply.Last, Selected: plan.Selected(), Earliest: plan.First}
+			r.Messages = partition.Received{Count: reply.Count, First: reply.First, Last: reply.Last, Selected: plan.Selected(), Earliest: plan.First, Times: plan.Times}
 			return appendResult(buffer.Grow(nil, resultSize+partition.LossesSize+tierSize+shrinkageSize+messagesSize+reply.Bytes), read.What, &r, reply.Chunks)
 		case read.Suspect != nil, errors.Is(err, partition.ErrStale):
 		case corrupt:

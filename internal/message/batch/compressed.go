@@ -17,7 +17,14 @@ const (
 	EncodingRecords Encoding = 2
 	// EncodingBlock is the messages that compaction has kept of several batches; see package compression.
 	EncodingBlock Encoding = 3
+	// EncodingRecordBlock is a block whose messages are the records of one Kafka record batch; see RecordBlock.
+	EncodingRecordBlock Encoding = 4
 )
+
+// HasRecords reports whether Kafka's clients can read the body as it is.
+func (e Encoding) HasRecords() bool { return e == EncodingRecords || e == EncodingRecordBlock }
+
+func (e Encoding) isBlock() bool { return e == EncodingBlock || e == EncodingRecordBlock }
 
 // Compressed describes a batch that is stored compressed. Such a batch has the usual header, followed
 // by the fields below in the place of the first frame header, and then the compressed bytes:
@@ -42,12 +49,14 @@ type Compressed struct {
 	PlainSize  uint32 // of the body after decompression
 	PolledSize uint32 // upper bound for the batch as a poll returns it
 
-	Messages uint32 // of EncodingBlock, whose count in the header is that of the offsets which it covers
+	Messages uint32 // of a block, whose count in the header is that of the offsets which it covers
 
-	// The other fields are for EncodingRecords. Times are in ms.
+	// MaxTime is the time of the newest message in ms, by its producer. Unless the body has records, it is 0 below level 7.
+	MaxTime int64
+
+	// The other fields are for EncodingRecords, and BaseTime for EncodingRecordBlock too. Times are in ms.
 	Seed     uint64 // of the message ids
 	BaseTime int64  // to which the timestamp deltas of the records refer
-	MaxTime  int64  // of all records
 	Span     uint32 // the timestamps of frames are limited to this time after the origin timestamp
 }
 
@@ -62,8 +71,8 @@ const (
 // IsCompressed reports whether the batch has the format of compressed batches. So have Kafka's records without a codec.
 func (b Batch) IsCompressed() bool { return len(b) >= CompressedHeaderSize && b[offEncoding] != 0 }
 
-// IsBlock reports whether the batch has EncodingBlock.
-func (b Batch) IsBlock() bool { return b.IsCompressed() && Encoding(b[offEncoding]) == EncodingBlock }
+// IsBlock reports whether the batch has EncodingBlock or EncodingRecordBlock.
+func (b Batch) IsBlock() bool { return b.IsCompressed() && Encoding(b[offEncoding]).isBlock() }
 
 // Messages returns the number of messages in a stored batch. Only in a block can it be less than MessageCount.
 func (b Batch) Messages() uint32 {
@@ -81,8 +90,11 @@ func (b Batch) Compressed() (Compressed, []byte) {
 		Seed: le.Uint64(h[8:]), BaseTime: int64(le.Uint64(h[16:])), MaxTime: int64(le.Uint64(h[24:])),
 		PolledSize: le.Uint32(h[32:]), PlainSize: le.Uint32(h[36:]), Encoding: Encoding(h[40]), Codec: h[41], Span: le.Uint32(h[44:]),
 	}
-	if c.Encoding == EncodingBlock {
+	if c.Encoding.isBlock() {
 		c.Messages, c.Span = c.Span, 0
+	}
+	if c.Encoding == EncodingRecordBlock {
+		return c, b[min(b.recordsOfBlock(), uint64(len(b))):]
 	}
 	return c, b[CompressedHeaderSize:]
 }
@@ -162,17 +174,17 @@ func (b Batch) WithCompressedBody(compressed []byte, codec uint8) Batch {
 
 // ExpandedSize returns the size that a batch had before WithCompressedBody.
 func (b Batch) ExpandedSize() int {
-	c, _ := b.Compressed()
+	c, compressed := b.Compressed()
 	if c.Encoding == EncodingFrames {
 		return HeaderSize + int(c.PlainSize)
 	}
-	return CompressedHeaderSize + int(c.PlainSize)
+	return len(b) - len(compressed) + int(c.PlainSize)
 }
 
 // WriteExpandedHeaders completes the inverse of WithCompressedBody, and keeps the stamp. b has the ExpandedSize of the compressed
 // batch, and ends with the decompressed body. The error is an *Error.
 func (b Batch) WriteExpandedHeaders(compressed Batch) error {
-	c, _ := compressed.Compressed()
+	c, body := compressed.Compressed()
 	origin, count := compressed.OriginTimestamp(), compressed.MessageCount()
 	if c.Encoding == EncodingFrames {
 		b.WriteStampedHeader(compressed.PartitionID(), compressed.BaseOffset(), compressed.BaseTimestamp(), origin, count)
@@ -180,6 +192,7 @@ func (b Batch) WriteExpandedHeaders(compressed Batch) error {
 	}
 	c.Codec = 0
 	clear(b[:CompressedHeaderSize])
+	copy(b[CompressedHeaderSize:], compressed[CompressedHeaderSize:len(compressed)-len(body)]) // A block of records has a table there.
 	b.writeCompressedHeader(&c, origin, count)
 	b.Stamp(compressed.PartitionID(), compressed.BaseOffset(), compressed.BaseTimestamp())
 	return nil
@@ -229,14 +242,18 @@ func (b Batch) ValidateStoredLayout() error {
 	if err := b.validateHeader(); err != nil {
 		return err
 	}
-	if e := Encoding(b[offEncoding]); e > EncodingBlock {
-		return headerFault("encoding", uint64(e), uint64(EncodingBlock))
+	encoding := Encoding(b[offEncoding])
+	if encoding > EncodingRecordBlock {
+		return headerFault("encoding", uint64(encoding), uint64(EncodingRecordBlock))
 	}
 	if b.Messages() > b.MessageCount() {
 		return headerFault("messages in a block", uint64(b.Messages()), uint64(b.MessageCount()))
 	}
 	if reserved := le.Uint16(b[offEncoding+2:]); reserved != 0 {
 		return headerFault("reserved bytes are not zero", uint64(reserved), 0)
+	}
+	if encoding == EncodingRecordBlock {
+		return b.validateRecordBlock()
 	}
 	return nil
 }

@@ -16,5 +16,5 @@ func (b Batch) IsGap() bool {
 		return false
 	}
 	c, _ := b.Compressed()
-	return c.Seed == gapSeed
+	return c.Encoding == EncodingBlock && c.Seed == gapSeed
 }

@@ -3,9 +3,9 @@ package compression
 import (
 	"encoding/binary"
 	"errors"
-	"math"
 
 	"galgo/internal/message/batch"
+	"galgo/internal/message/record"
 )
 
 // A block is a compressed batch that holds the messages which compaction has kept of several batches. Its header
@@ -23,11 +23,16 @@ import (
 
 // BlockBuilder builds blocks. The zero value is ready for use.
 type BlockBuilder struct {
+	// NotesTime sets batch.Compressed.MaxTime, which needs level 7.
+	NotesTime bool
+
 	plain, scratch []byte
 	previous       batchFields
 	messages       uint32
 	polled         int    // bytes
 	sum            uint64 // see addToSum
+	newest         int64  // see ProducerTime
+	record         record.Record
 	expander       Expander
 }
 
@@ -65,6 +70,8 @@ func (k *BlockBuilder) Add(b batch.Batch, keep func(index uint32) bool) {
 		m.read(f)
 		k.plain = append(m.appendHead(k.plain, delta), f[batch.FrameHeaderSize:]...)
 		delta, k.polled, k.sum = f.OffsetDelta(), k.polled+len(f), addToSum(k.sum, fields, f)
+		ms, _ := ProducerTime(b, f, &k.record)
+		k.newest = max(k.newest, ms, 1)
 	}
 }
 
@@ -101,13 +108,17 @@ var errBlockDiffers = errors.New("a new block does not read back as the messages
 // block back first, because the block is about to become the only copy of its messages.
 func (k *BlockBuilder) Finish(partition, base uint64, offsets uint32, time uint64) (batch.Batch, error) {
 	c := batch.Compressed{Encoding: batch.EncodingBlock, PlainSize: uint32(len(k.plain)), PolledSize: uint32(k.polled), Messages: k.messages}
+	if k.NotesTime {
+		c.MaxTime = k.newest
+	}
 	body := k.plain
-	if k.scratch = Zstd.Compress(k.scratch[:0], k.plain); len(k.scratch) < len(body)-len(body)/batch.SavingMin {
+	k.scratch = Zstd.Compress(k.scratch[:0], k.plain)
+	if isWorthCompressing(k.plain, k.scratch) {
 		c.Codec, body = uint8(Zstd), k.scratch
 	}
 	b, want := batch.NewCompressed(c, body, 0, offsets), k.sum
 	b.Stamp(partition, base, time)
-	*k = BlockBuilder{plain: k.plain[:0], scratch: k.scratch, expander: k.expander}
+	*k = BlockBuilder{NotesTime: k.NotesTime, plain: k.plain[:0], scratch: k.scratch, expander: k.expander}
 
 	batches, err := k.expander.Expand(b)
 	got := uint64(0)
@@ -122,144 +133,6 @@ func (k *BlockBuilder) Finish(partition, base uint64, offsets uint32, time uint6
 	return b, nil
 }
 
-// blockReader iterates over the messages of a decompressed block.
-type blockReader struct {
-	rest      []byte
-	next, end uint64 // the next message must have an offset in this range
-	left      uint64 // messages of the current batch
-	bad       bool
-
-	// The current message.
-	batchFields
-	id                                   [16]byte
-	offsetDelta, timestampDelta, headers uint32
-	data                                 []byte // payload and user headers
-}
-
-func (r *blockReader) offset() uint64 { return r.base + uint64(r.offsetDelta) }
-
-// scan moves to the next message, and reports whether there is one. After false, call err.
-func (r *blockReader) scan() bool {
-	if r.left == 0 {
-		if len(r.rest) == 0 {
-			return false
-		}
-		r.base, r.time, r.origin = r.base+r.difference(), r.time+r.difference(), r.origin+r.difference()
-		r.left, r.offsetDelta = uint64(r.uint32()), 0
-	}
-	copy(r.id[:], r.take(uint64(len(r.id))))
-	r.offsetDelta, r.timestampDelta, r.headers = r.offsetDelta+r.uint32(), r.uint32(), r.uint32()
-	r.data = r.take(uint64(r.headers) + uint64(r.uint32()))
-	r.bad = r.bad || r.left == 0 || r.offset() < r.next || r.offset() >= r.end
-	r.left, r.next = r.left-1, r.offset()+1
-	return !r.bad
-}
-
-func (r *blockReader) err() error {
-	if r.bad {
-		return errMalformed
-	}
-	return nil
-}
-
-func (r *blockReader) take(n uint64) (b []byte) {
-	if r.bad = r.bad || n > uint64(len(r.rest)); !r.bad {
-		b, r.rest = r.rest[:n], r.rest[n:]
-	}
-	return b
-}
-
-func (r *blockReader) difference() uint64 {
-	v, n := binary.Varint(r.rest)
-	r.bad, r.rest = r.bad || n <= 0, r.rest[max(n, 0):]
-	return uint64(v)
-}
-
-func (r *blockReader) uint32() uint32 {
-	v, n := binary.Uvarint(r.rest)
-	r.bad, r.rest = r.bad || n <= 0 || v > math.MaxUint32, r.rest[max(n, 0):]
-	return uint32(v)
-}
-
-// BlockSelection selects the first messages of a block that are at or after an offset and a time.
-type BlockSelection struct {
-	Group        uint64 // of the partition that stores the block
-	Offset, Time uint64
-	Count        uint32
-	Bytes        int  // limits the size of the result
-	AtLeastOne   bool // includes the first message even if it exceeds Bytes
-}
-
-// BlockResult describes the messages that were read from a block.
-type BlockResult struct {
-	Messages    uint32
-	First, Last uint64 // offsets, if there are messages
-	More        bool   // a limit has ended the read
-}
-
-// AppendBlock appends the selected messages of a block that has passed ValidateStored to dst, as batches for a poll.
-func (p *Pool) AppendBlock(dst []byte, b batch.Batch, want BlockSelection) (_ []byte, got BlockResult, err error) {
-	err = p.withBody(b, want.Group, max(want.Offset, b.BaseOffset()), func(y body) (inPart bool, err error) {
-		dst, got, err = appendBlock(dst, b, y, want)
-		return got.More, err
-	})
-	return dst, got, err
-}
-
-func appendBlock(dst []byte, b batch.Batch, y body, want BlockSelection) (_ []byte, got BlockResult, _ error) {
-	r, begin := y.blockReader(), len(dst)
-	var open batchFields // of the batch that is being appended, at dst[start:]
-	start, messages := 0, uint32(0)
-	finish := func() {
-		if messages > 0 {
-			batch.Batch(dst[start:]).WriteStampedHeader(b.PartitionID(), open.base, open.time, open.origin, messages)
-		}
-	}
-	for r.scan() {
-		if r.offset() < want.Offset || r.time < want.Time {
-			continue
-		}
-		size, begins := batch.FrameHeaderSize+len(r.data), messages == 0 || r.batchFields != open
-		if begins {
-			size += batch.HeaderSize
-		}
-		if got.More = got.Messages == want.Count || len(dst)-begin+size > want.Bytes && !(want.AtLeastOne && got.Messages == 0); got.More {
-			break
-		}
-		if begins {
-			finish()
-			open, start, messages = r.batchFields, len(dst), 0
-			dst = append(dst, make([]byte, batch.HeaderSize)...)
-		}
-		frame := len(dst)
-		dst = append(append(dst, make([]byte, batch.FrameHeaderSize)...), r.data...)
-		batch.Frame(dst[frame:]).WriteHeader(r.id, r.offsetDelta, r.timestampDelta, r.headers)
-		if got.Messages == 0 {
-			got.First = r.offset()
-		}
-		messages, got.Messages, got.Last = messages+1, got.Messages+1, r.offset()
-	}
-	if err := r.err(); err != nil {
-		return dst[:begin], BlockResult{}, err
-	}
-	if y.cut && !got.More {
-		return dst[:begin], BlockResult{}, errCut
-	}
-	finish()
-	return dst, got, nil
-}
-
-// AppendOffsets appends the offsets of the messages in a block that has passed ValidateStored.
-func (p *Pool) AppendOffsets(offsets []uint64, b batch.Batch, group uint64) ([]uint64, error) {
-	err := p.withBody(b, group, b.BaseOffset(), func(y body) (inPart bool, _ error) {
-		if y.cut {
-			return false, errCut
-		}
-		r := y.blockReader()
-		for r.scan() {
-			offsets = append(offsets, r.offset())
-		}
-		return true, r.err() // A read of some of the messages follows.
-	})
-	return offsets, err
+func isWorthCompressing(plain, compressed []byte) bool {
+	return len(compressed) < len(plain)-len(plain)/batch.SavingMin
 }

@@ -36,7 +36,7 @@ func TestALargeBlockHasTheMessagesOfAPoll(t *testing.T) {
 	for codec := range Zstd + 1 {
 		sources = append(sources, kafkaBatch(codec, noise, noise, nil, []byte{}, []byte("v")), kafkaBatch(codec, make([]byte, 3*pieceSize), noise, nil))
 	}
-	for i, b := range append(sources, blockOf(goldenBlock, 3)) {
+	for i, b := range append(sources, blockOf(goldenBlock, 3), smallRecordBlock(t)) {
 		b.Stamp(3, 100, 9)
 		polled, _ := new(Expander).Expand(b)
 		want := messagesIn(t, polled)

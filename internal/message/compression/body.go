@@ -14,31 +14,30 @@ type body struct {
 	from  uint64 // no message of the batch at or after this offset precedes bytes
 	cut   bool   // bytes end before the batch does, possibly within a message
 
-	index uint32      // of the first message, unless the batch is a block
-	block blockReader // at the first message, if it is one; its field rest is not used
+	index uint32        // of the first message, unless the batch is a block
+	block blockPosition // before the first message, if it is one
 }
 
 // errCut means that a read needs more than a body has that was cut.
 var errCut = errors.New("the read continues beyond the cached bytes")
 
 func bodyOf(b batch.Batch, plain []byte) body {
-	return body{bytes: plain, from: b.BaseOffset(), block: blockReader{next: b.BaseOffset(), end: b.BaseOffset() + uint64(b.MessageCount())}}
+	return body{bytes: plain, from: b.BaseOffset(), block: blockPosition{next: b.BaseOffset()}}
 }
 
-func (y *body) blockReader() blockReader {
-	r := y.block
-	r.rest = y.bytes
+func (y *body) blockReader(b batch.Batch) blockReader {
+	r := newBlockReader(b, y.bytes)
+	r.blockPosition = y.block
 	return r
 }
 
 // skipTo drops the messages before an offset from a whole body that has been read without an error up to there.
 func (y *body) skipTo(b batch.Batch, offset uint64) {
 	switch c, _ := b.Compressed(); c.Encoding {
-	case batch.EncodingBlock:
-		for r := y.blockReader(); r.scan() && r.offset() < offset; {
-			y.block, y.bytes = r, r.rest
+	case batch.EncodingBlock, batch.EncodingRecordBlock:
+		for r := y.blockReader(b); r.scan() && r.offset() < offset; {
+			y.block, y.bytes = r.blockPosition, r.rest
 		}
-		y.block.rest, y.block.data = nil, nil // They would keep the whole body in memory.
 	case batch.EncodingFrames:
 		for it := batch.FramesIn(y.bytes); y.from+uint64(y.index) < offset && it.Next(); y.index++ {
 			y.bytes = y.bytes[len(it.Frame()):]

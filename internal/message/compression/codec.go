@@ -58,6 +58,9 @@ type Codecs uint8
 // All is the set of Kafka's codecs.
 const All Codecs = 1<<None | 1<<Gzip | 1<<Snappy | 1<<LZ4 | 1<<Zstd
 
+// Blocks, in such a set, says that its reader also takes blocks of records, in which the batches that were sent are joined.
+const Blocks Codecs = 1 << 7
+
 // Only returns the set that has only c.
 func (c Codec) Only() Codecs { return 1 << c }
 

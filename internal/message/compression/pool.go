@@ -15,7 +15,7 @@ type Limits struct {
 	Charge func(bytes int64)
 	// Budget is the memory in bytes that the cache and the number of slots follow; 0 if there is no limit.
 	Budget int64
-	// Reproducible has CompressAtEntry give the same bytes on every CPU, as a simulation needs. That is far slower.
+	// Reproducible has the codec AtEntry give the same bytes on every CPU, as a simulation needs. That is far slower.
 	Reproducible bool
 }
 

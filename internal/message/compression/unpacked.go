@@ -1,7 +1,9 @@
 package compression
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"galgo/internal/message/batch"
 	"galgo/internal/message/record"
@@ -16,6 +18,7 @@ type Unpacked struct {
 	offsets, messages uint32
 	described         batch.Compressed
 	plain             []byte
+	block             blockReader // at the start, if it is one
 }
 
 // UnpackedSize returns the capacity that Unpack needs for a batch, which may be 0.
@@ -44,7 +47,20 @@ func Unpack(b batch.Batch, space []byte) (u Unpacked, err error) {
 	if !isPlain(b) {
 		u.plain, err = decompress(space[:0], b)
 	}
+	if b.IsBlock() {
+		u.block = newBlockReader(b, u.plain)
+		u.block.table = slices.Clone(u.block.table)
+	}
 	return u, err
+}
+
+// HasRecords reports whether a stored batch keeps its messages as Kafka's records.
+func HasRecords(b batch.Batch) bool {
+	if !b.IsCompressed() {
+		return false
+	}
+	c, _ := b.Compressed()
+	return c.Encoding.HasRecords()
 }
 
 // Message is a message of an Unpacked batch, as a poll would return it.
@@ -64,27 +80,35 @@ func (m *Message) read(f batch.Frame) {
 
 // Each calls visit with each message, which is valid during that call, and its index. It ends at the first error, and may find
 // the batch malformed after some calls.
-func (u *Unpacked) Each(visit func(m *Message, index uint32) error) error {
+func (u *Unpacked) Each(visit func(m *Message, index uint32) error) (err error) {
+	if u.described.Encoding.HasRecords() {
+		return u.eachConverted(visit)
+	}
 	m, next := &Message{batchFields: u.batchFields}, u.cursor()
-	for i := range u.messages {
+	for i := uint32(0); i < u.messages && err == nil; i++ {
 		if !next(m) {
-			return fmt.Errorf("the batch at offset %d: %w", u.base, errMalformed)
+			return u.malformed()
 		}
-		if err := visit(m, i); err != nil {
-			return err
-		}
+		err = visit(m, i)
 	}
-	if next(m) {
-		return fmt.Errorf("the batch at offset %d has more than its %d messages", u.base, u.messages)
+	if err == nil && next(m) {
+		return u.tooLong()
 	}
-	return nil
+	return err
+}
+
+func (u *Unpacked) malformed() error {
+	return fmt.Errorf("the batch at offset %d: %w", u.base, errMalformed)
+}
+
+func (u *Unpacked) tooLong() error {
+	return fmt.Errorf("the batch at offset %d has more than its %d messages", u.base, u.messages)
 }
 
 // cursor returns a function that reads the next message, and reports whether there is a valid one.
 func (u *Unpacked) cursor() func(*Message) bool {
-	switch u.described.Encoding {
-	case batch.EncodingBlock:
-		r := blockReader{rest: u.plain, next: u.base, end: u.base + uint64(u.offsets)}
+	if u.described.Encoding == batch.EncodingBlock {
+		r := u.block
 		return func(m *Message) bool {
 			if !r.scan() {
 				return false
@@ -93,8 +117,6 @@ func (u *Unpacked) cursor() func(*Message) bool {
 			*m = Message{r.batchFields, r.id, r.offsetDelta, r.timestampDelta, r.data[:payload], r.data[payload:]}
 			return true
 		}
-	case batch.EncodingRecords:
-		return u.recordCursor()
 	}
 	it := batch.FramesIn(u.plain)
 	return func(m *Message) bool {
@@ -106,26 +128,90 @@ func (u *Unpacked) cursor() func(*Message) bool {
 	}
 }
 
-// recordCursor converts each record without its value, which may be most of the batch.
-func (u *Unpacked) recordCursor() func(*Message) bool {
-	c, oldest := u.described, int64(u.origin/1000)
-	converter := converterOf(&c, oldest)
-	all := record.NewScanner(u.plain, c.BaseTime)
-	var frame []byte
-	return func(m *Message) bool {
-		r := all.Next()
-		if r.Size == 0 {
-			return false
+// storedRecord is a record of a batch that HasRecords.
+type storedRecord struct {
+	record.Sparse
+	offset uint64
+	// These describe the batch that its producer has sent. left counts the record, and those that still follow it there.
+	batchFields
+	converter record.Converter
+	left      uint32
+}
+
+// eachRecord calls visit with each record and its index. visit returns false if the record is malformed.
+func (u *Unpacked) eachRecord(visit func(r *storedRecord, index uint32) bool) error {
+	r := &storedRecord{batchFields: u.batchFields, converter: converterOf(&u.described, int64(u.origin/1000))}
+	block, rest := u.block, u.plain
+	for i := range u.messages {
+		ok := false
+		if block.hasRecords() {
+			ok = block.scan()
+			*r, rest = storedRecord{block.record, block.offset(), block.batchFields, block.converter, block.left + 1}, block.rest
+		} else {
+			rest, ok = r.Cut(rest, u.described.BaseTime)
+			r.offset, r.left, ok = u.base+uint64(i), u.messages-i, ok && r.OffsetDelta == int64(i)
 		}
-		value := r.Value
-		r.Value = value[:0] // It stays nil in a tombstone.
-		if r.Size-len(value) >= buffer.LargeSize {
-			measured := r
+		if !ok || r.left > u.messages-i || !visit(r, i) {
+			return u.malformed()
+		}
+	}
+	if len(rest) > 0 || block.tableAt < len(block.table) {
+		return u.tooLong()
+	}
+	return nil
+}
+
+// eachParsed is eachRecord for a visitor that needs the key and the value, and may fail.
+func (u *Unpacked) eachParsed(visit func(r *storedRecord, e *record.Encoded, index uint32) error) (failure error) {
+	var e record.Encoded
+	err := u.eachRecord(func(r *storedRecord, index uint32) bool {
+		e = r.Parse(uint32(r.offset - r.base))
+		if !e.Malformed() {
+			failure = visit(r, &e, index)
+		}
+		return failure == nil && !e.Malformed()
+	})
+	return cmp.Or(failure, err)
+}
+
+// eachConverted converts each record without its value, which may be most of the batch.
+func (u *Unpacked) eachConverted(visit func(m *Message, index uint32) error) error {
+	var m Message
+	var frame []byte
+	return u.eachParsed(func(r *storedRecord, e *record.Encoded, index uint32) error {
+		value := e.Value
+		e.Value = value[:0] // It stays nil in a tombstone.
+		if e.Size-len(value) >= buffer.LargeSize {
+			measured := *e
 			frame = buffer.Grow(frame[:0], batch.HeaderSize+measured.MeasureHeaders())
 		}
-		frame = converter.AppendFrame(frame[:0], &r)
+		frame = r.converter.AppendFrame(frame[:0], e)
+		if e.Malformed() {
+			return u.malformed()
+		}
 		m.read(frame)
-		m.Payload = value
-		return !r.Malformed()
+		m.batchFields, m.Payload = r.batchFields, value
+		return visit(&m, index)
+	})
+}
+
+// Keyed is what compaction needs to know of a message.
+type Keyed struct {
+	Offset      uint64
+	Key         []byte // nil if it has none
+	IsTombstone bool
+}
+
+// EachKey is Each for a visitor that needs no more, and so converts no record.
+func (u *Unpacked) EachKey(visit func(m Keyed, index uint32) error) error {
+	if u.described.Encoding.HasRecords() {
+		return u.eachParsed(func(r *storedRecord, e *record.Encoded, index uint32) error {
+			return visit(Keyed{r.offset, e.Key, e.Value == nil}, index)
+		})
 	}
+	var r record.Record
+	return u.Each(func(m *Message, index uint32) error {
+		r.Read(m.UserHeaders)
+		return visit(Keyed{m.Offset(), r.Key, r.Null && len(m.Payload) == 0}, index)
+	})
 }

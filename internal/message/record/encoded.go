@@ -168,6 +168,15 @@ func (c *Converter) AppendFrame(b []byte, r *Encoded) []byte {
 	return b
 }
 
+// FrameSize returns how many bytes AppendFrame would append. Like that, it consumes the record's headers.
+func (c *Converter) FrameSize(r *Encoded) int {
+	size := batch.FrameHeaderSize + len(r.Value) + r.MeasureHeaders()
+	if r.Time < c.Oldest || r.Time > c.Newest {
+		return size + TimeSize
+	}
+	return size
+}
+
 // invalid is the position after a field that cannot be read. A read from there returns it again, so a series of reads needs
 // only one check at its end.
 const invalid = math.MaxInt

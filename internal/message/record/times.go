@@ -1,6 +1,7 @@
 package record
 
 import (
+	"bytes"
 	"errors"
 	"math"
 
@@ -36,4 +37,9 @@ func FitTimes(messages []galgo.Message) error {
 		m.Timestamp = oldest
 	}
 	return nil
+}
+
+// MayHaveTime reports whether Record.Read can find a time in user headers. It is far faster than that.
+func MayHaveTime(headers []byte) bool {
+	return len(headers) >= TimeSize && bytes.Contains(headers, []byte(nameTime))
 }

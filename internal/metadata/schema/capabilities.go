@@ -68,6 +68,8 @@ var (
 	QueueFloors      = since(Level7, "a floor below 64 KiB for a queue that exceeds its share of the memory")
 	IDsApart         = since(Level7, "a schema id far from those that stored messages may have")
 	EntryCompression = since(Level7, "batches that the node which receives them has compressed")
+	IndexedTimes     = since(Level7, "an index of the producers' times")
+	RecordBlocks     = since(Level7, "compacted batches in the form of Kafka's records")
 	OneRetention     = since(Level7, "a limit of retention that means the same under each of its names")
 )
 

@@ -111,6 +111,9 @@ func (k TopicConfigs) TimestampTypes() TimestampTypes {
 // Changed reports whether the topic may have batches of both types.
 func (t TimestampTypes) Changed() bool { return len(t.changes) > 0 }
 
+// Changes returns the times in µs after which the type has changed, in order.
+func (t TimestampTypes) Changes() []uint64 { return t.changes }
+
 // IsAppendTime reports whether the batch that was stored at a time, in µs, shows that time to consumers.
 func (t TimestampTypes) IsAppendTime(stored uint64) bool {
 	earlier, _ := slices.BinarySearch(t.changes, stored)

@@ -2,6 +2,7 @@ package compaction
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -29,6 +30,8 @@ type rig struct {
 	cfg  Config
 	rule partition.Retention
 	time uint64
+	// recordShare is the part of the batches that come as Kafka's records.
+	recordShare float64
 
 	want  []galgo.Message
 	table map[string]string // the result of all sends
@@ -39,7 +42,7 @@ func newRig(t *testing.T, seed, segmentSize uint64, memory int) *rig {
 	m, err := partition.New(partition.Config{Config: segment.Config{Group: 1, Disk: d, SegmentSize: segmentSize, IndexInterval: 512, TailBytes: 4096}})
 	r := &rig{
 		t: t, rng: rand.New(rand.NewPCG(seed, 0)), disk: d, m: m, table: map[string]string{},
-		cfg:  Config{Memory: memory, Disk: d, Spill: "spill", CheckSpace: func(uint64) error { return nil }},
+		cfg:  Config{Memory: memory, Disk: d, Spill: "spill", CheckSpace: func(uint64) error { return nil }, Formats: Formats{true, true}},
 		rule: partition.Retention{Compaction: partition.Compaction{Enabled: true, TombstoneRetention: 10}},
 	}
 	r.must(err)
@@ -101,10 +104,40 @@ func (r *rig) send(messages ...galgo.Message) {
 	if r.rng.IntN(2) == 0 {
 		stored = pool.Compress(stored, compression.Zstd)
 	}
+	if r.recordShare > 0 && r.rng.Float64() < r.recordShare {
+		stored = r.asRecords(messages)
+		plain, err = new(compression.Expander).Expand(stored)
+		r.must(err)
+	}
 	r.apply(partition.OpSend, r.m.Frontier().Stamp(stored, r.time+2), stored)
 	batch.Batch(plain).Stamp(0, stored.BaseOffset(), r.time)
 	r.want = batch.AppendMessages(r.want, plain)
 	fold(r.table, messages)
+}
+
+// asRecords returns the batch that a producer of Kafka would leave, with any codec.
+func (r *rig) asRecords(messages []galgo.Message) batch.Batch {
+	appendField := func(b, field []byte) []byte {
+		if field == nil {
+			return binary.AppendVarint(b, -1)
+		}
+		return append(binary.AppendVarint(b, int64(len(field))), field...)
+	}
+	var records []byte
+	for i, m := range messages {
+		_, key := record.CutKey(m.UserHeaders)
+		one := binary.AppendVarint(binary.AppendVarint([]byte{0}, int64(i)), int64(i))
+		one = append(appendField(appendField(one, key), m.Payload), 0)
+		records = appendField(records, one)
+	}
+	codec, body, ms := compression.Codec(r.rng.IntN(int(compression.Zstd)+1)), records, int64(r.time)
+	if codec != compression.None {
+		body = codec.Compress(nil, records)
+	}
+	return batch.NewCompressed(batch.Compressed{
+		Encoding: batch.EncodingRecords, Codec: uint8(codec), PlainSize: uint32(len(records)), PolledSize: uint32(batch.Size(messages) + len(messages)*record.TimeSize),
+		Seed: r.rng.Uint64(), BaseTime: ms, MaxTime: ms + int64(len(messages)) - 1, Span: 5,
+	}, body, uint64(ms)*1000, uint32(len(messages)))
 }
 
 // sendRandom sends a batch with values, empty values, tombstones and messages without a key.

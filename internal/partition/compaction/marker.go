@@ -6,11 +6,16 @@ import (
 
 	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
-	"galgo/internal/message/record"
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/segment"
 )
+
+// Formats are those that an earlier release cannot read.
+type Formats struct {
+	Times        bool // a block has the highest time of its messages
+	RecordBlocks bool
+}
 
 // Config holds the resources of a pass.
 type Config struct {
@@ -20,6 +25,10 @@ type Config struct {
 	Spill  string // name of the temporary file for the hashes that exceed Memory; if empty, they cause ErrNeedsSpill
 	// CheckSpace returns an error unless the disk has room for this many more bytes.
 	CheckSpace func(bytes uint64) error
+	// Formats says what the level of the cluster allows in new segments.
+	Formats Formats
+	// Reproducible is that of compression.Limits.
+	Reproducible bool
 }
 
 // ErrNeedsSpill means that a pass has more keys than its memory takes, and no temporary file.
@@ -38,7 +47,6 @@ type Marker struct {
 
 	reader reader
 	hasher hasher
-	record record.Record
 	table  keyTable
 	spill  *spill // nil unless the table has overflowed
 
@@ -90,7 +98,6 @@ func (m *Marker) Next(low uint64) (segment.Position, bool) {
 
 // Read reads some messages from the segment that Next has returned.
 func (m *Marker) Read(from Source) error {
-	defer func() { m.record = record.Record{} }() // It refers to its batch, for whose turn the next oversize one would wait.
 	dirty := m.work.Clean < len(m.inputs) && m.reader.at.Base >= m.inputs[m.work.Clean].Base
 	return m.reader.step(from, func(stored batch.Batch, number uint32) error {
 		aborted := m.isAborted(stored)
@@ -108,7 +115,7 @@ func (m *Marker) Read(from Source) error {
 		if err != nil {
 			return err
 		}
-		return messages.Each(func(f *compression.Message, i uint32) error { return m.add(f, f.Offset(), number+i, dirty) })
+		return messages.EachKey(func(f compression.Keyed, i uint32) error { return m.add(f, number+i, dirty) })
 	})
 }
 
@@ -119,9 +126,10 @@ func (m *Marker) isAborted(stored batch.Batch) bool {
 	return m.work.Aborted.Has(stored.BaseOffset())
 }
 
-func (m *Marker) add(f *compression.Message, offset uint64, number uint32, dirty bool) error {
+func (m *Marker) add(f compression.Keyed, number uint32, dirty bool) error {
+	offset := f.Offset
 	if m.work.Kind == partition.Thins {
-		m.thin(f, offset, number, dirty)
+		m.thin(f.Key, offset, number, dirty)
 		return nil
 	}
 	if m.pins.has(offset) {
@@ -131,19 +139,19 @@ func (m *Marker) add(f *compression.Message, offset uint64, number uint32, dirty
 		m.obsolete.add(number)
 		return nil
 	}
-	if m.record.Read(f.UserHeaders); m.record.Key == nil {
+	if f.Key == nil {
 		if dirty && m.work.Kind != partition.Reviews {
 			m.Keyless++
 		}
 		return nil
 	}
-	if m.record.Null && len(f.Payload) == 0 {
+	if f.IsTombstone {
 		if offset < m.work.TombstonesBelow && offset != m.work.Newest {
 			m.obsolete.add(number)
 		}
 		m.Tombstones = m.Tombstones || dirty && !(m.work.Kind == partition.Reviews && m.obsolete.has(number))
 	}
-	h := m.hasher.sum(m.record.Key)
+	h := m.hasher.sum(f.Key)
 	if !dirty && m.spill == nil {
 		if m.table.find(h).next != 0 {
 			m.obsolete.add(number)

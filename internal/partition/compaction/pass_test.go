@@ -31,6 +31,7 @@ func TestPassesAgreeWithAModel(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := newRig(t, seed, []uint64{4 << 10, 32 << 10}[seed%2], []int{1 << 20, 40 * entrySize}[seed/2%2])
 			keys := []int{3, 40, 200}[seed%3]
+			r.recordShare = []float64{1, 0.8, 0, 0.5, 1}[seed%5]
 			r.rule.Compaction.DirtyRatio = []float64{0, 0.6}[seed/4%2]
 			for range 25 {
 				for range r.rng.IntN(6) {

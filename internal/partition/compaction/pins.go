@@ -2,7 +2,6 @@ package compaction
 
 import (
 	"galgo/internal/message/batch"
-	"galgo/internal/message/compression"
 	"galgo/internal/partition"
 	"galgo/internal/partition/queue"
 	"galgo/internal/storage/segment"
@@ -54,10 +53,10 @@ func (f keyFilter) bit(h keyHash) uint32 { return uint32(h.slot % (64 * uint64(l
 
 // thin marks a message unless it must outlast its retention. In a compacted topic, that includes the successors of all that do:
 // readers would otherwise take an old value for the current one.
-func (m *Marker) thin(f *compression.Message, offset uint64, number uint32, dirty bool) {
+func (m *Marker) thin(key []byte, offset uint64, number uint32, dirty bool) {
 	stays := !dirty || m.pins.has(offset) || offset == m.work.Newest
-	if m.record.Read(f.UserHeaders); m.work.KeepsKeys && m.record.Key != nil {
-		keys, bit := bitmap(m.keptKeys), m.keptKeys.bit(m.hasher.sum(m.record.Key))
+	if m.work.KeepsKeys && key != nil {
+		keys, bit := bitmap(m.keptKeys), m.keptKeys.bit(m.hasher.sum(key))
 		if stays = stays || keys.has(bit); stays {
 			keys.add(bit)
 		}

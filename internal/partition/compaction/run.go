@@ -1,8 +1,6 @@
 package compaction
 
 import (
-	"fmt"
-	"math"
 	"slices"
 
 	"galgo/internal/message/batch"
@@ -25,8 +23,7 @@ type Run struct {
 	inputs []input
 	reader reader
 
-	expander  compression.Expander
-	block     compression.BlockBuilder
+	block     blocks
 	blockSize int
 	// The block covers the offsets from..end-1, and time is the timestamp of their last batch.
 	from, end, time uint64
@@ -61,6 +58,7 @@ func (m *Marker) NextRun(from uint64) *Run {
 		n, size := m.joinable(left)
 		if n > 1 || m.obsoleteIn(&left[0]) > 0 {
 			r := &Run{marker: m, inputs: left[:n], reader: reader{generation: m.work.Generation}, from: left[0].Base, end: left[0].Base, left: size}
+			r.block = newBlocks(&m.cfg)
 			r.blockSize = int(min(m.work.SegmentSize/partition.SmallFraction, blockSizeMax))
 			r.reader.start(r.inputs)
 			return r
@@ -143,9 +141,15 @@ func (r *Run) add(b batch.Batch, number uint32) error {
 	copies, end := kept == b.Messages() && size >= r.blockSize/4, b.BaseOffset()+uint64(b.MessageCount())
 	copies = copies || kept > 0 && r.marker.isAborted(b) // Reads and passes hide only whole records.
 	added := size * int(kept) / int(max(b.Messages(), 1))
-	full, alone := r.block.Size() > 0 && kept > 0 && r.block.Size()+added > r.blockSize, kept > 0 && b.PolledSize() >= aloneBytes
-	if copies || full || alone || end-r.from > math.MaxUint32 {
+	full, alone := r.block.size() > 0 && kept > 0 && r.block.size()+added > r.blockSize, kept > 0 && b.PolledSize() >= aloneBytes
+	if copies || full || alone || end-r.from > r.block.offsetsMax() {
 		if err := r.endBlock(); err != nil {
+			return err
+		}
+	}
+	if kept > 0 && r.block.hasRecords() && !r.block.takesAsRecords(b) {
+		err := r.leaveRecords()
+		if err != nil {
 			return err
 		}
 	}
@@ -164,22 +168,32 @@ func (r *Run) add(b batch.Batch, number uint32) error {
 }
 
 func (r *Run) addToBlock(stored batch.Batch, number uint32) error {
-	batches, err := r.expander.Expand(stored)
-	messages := uint64(0)
-	for b := range batch.All(batches) {
-		messages += uint64(b.MessageCount())
+	keep := func(i uint32) bool { return !r.marker.obsolete.has(number + i) }
+	if !r.block.takesAsRecords(stored) {
+		return r.block.addAsFrames(stored, keep)
 	}
-	if err == nil && messages != uint64(stored.Messages()) {
-		err = fmt.Errorf("it has %d messages, want %d", messages, stored.Messages())
-	}
+	messages, err := r.reader.unpack(stored)
 	if err != nil {
-		return undecompressed(stored, err)
+		return err
 	}
-	for b := range batch.All(batches) {
-		r.block.Add(b, func(i uint32) bool { return !r.marker.obsolete.has(number + i) })
-		number += b.MessageCount()
+	return r.block.records.Add(&messages, keep)
+}
+
+// leaveRecords prepares a block of records for a batch of another kind. A small one is converted rather than ended, or
+// producers of both kinds that take turns would leave a block for each of their batches.
+func (r *Run) leaveRecords() error {
+	if r.block.size() >= r.blockSize/4 {
+		return r.endBlock()
 	}
-	return nil
+	b, err := r.finishBlock()
+	if err != nil {
+		return err
+	}
+	return r.block.addAsFrames(b, func(uint32) bool { return true })
+}
+
+func (r *Run) finishBlock() (batch.Batch, error) {
+	return r.block.finish(r.partition, r.from, uint32(r.end-r.from), r.time)
 }
 
 // emitLarge runs after the step, when the compressed form of the batch is no longer in use, and so makes room for the block.
@@ -199,7 +213,7 @@ func (r *Run) endBlock() error {
 	if r.end == r.from {
 		return nil
 	}
-	b, err := r.block.Finish(r.partition, r.from, uint32(r.end-r.from), r.time)
+	b, err := r.finishBlock()
 	if err == nil {
 		r.emit(b)
 	}

@@ -17,7 +17,7 @@ func measure(a *reader, body []byte) galgo.Code {
 	for i, t := range m.Targets {
 		questions[i] = broker.Question(t)
 	}
-	return a.json(a.Measure(m.Stream, m.Topic, questions, m.MaySample))
+	return a.json(a.Measure(m.Stream, m.Topic, questions))
 }
 
 func checkKeys(a *reader, body []byte) galgo.Code {

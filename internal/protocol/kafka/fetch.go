@@ -262,7 +262,8 @@ func (f *fetching) hasNewRecords(p *fetched) bool {
 // read reads one partition. It returns OFFSET_OUT_OF_RANGE only after the primary has confirmed the
 // partition's end, because that error makes a consumer reset its offset.
 func (f *fetching) read(p *fetched) int16 {
-	switch style := p.log.style(); {
+	style := p.log.style()
+	switch {
 	case style.Codec == compression.Zstd && f.version < fetchZstdFrom:
 		return kerr.UnsupportedCompressionType.Code
 	case !style.AsProduced:
@@ -271,6 +272,10 @@ func (f *fetching) read(p *fetched) int16 {
 		p.log.PassThrough = compression.All &^ compression.Zstd.Only()
 	default:
 		p.log.PassThrough = compression.All
+	}
+	// A block joins batches. A mirror needs them apart, and with the server's time all their records would get that of the last.
+	if !f.forMirror && !style.AppendTime && style.AppendTimeAt == nil {
+		p.log.PassThrough |= compression.Blocks
 	}
 	code := f.readHere(p)
 	if code == galgo.CodeInvalidOffset && p.offset >= 0 {

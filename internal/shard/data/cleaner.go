@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"galgo"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/partition/compaction"
 	"galgo/internal/replica/sched"
@@ -244,7 +245,11 @@ func (c *cleaner) ended(p *cleaning, err error) {
 
 // shortPassConfig returns the resources of a short pass, with a new salt.
 func (c *cleaner) shortPassConfig() compaction.Config {
-	cfg := compaction.Config{Memory: c.cfg.CleanerMemory / shard.ShortPassDivisor, Disk: c.cfg.Disk, CheckSpace: c.checkSpace}
+	cfg := compaction.Config{Memory: c.cfg.CleanerMemory / shard.ShortPassDivisor, Disk: c.cfg.Disk, CheckSpace: c.checkSpace, Reproducible: c.cfg.Reproducible}
+	if c.cfg.Level != nil {
+		level := c.cfg.Level()
+		cfg.Formats = compaction.Formats{Times: level.Has(schema.IndexedTimes), RecordBlocks: level.Has(schema.RecordBlocks)}
+	}
 	binary.LittleEndian.PutUint64(cfg.Salt[:], c.cfg.Random())
 	binary.LittleEndian.PutUint64(cfg.Salt[8:], c.cfg.Random())
 	return cfg

@@ -26,12 +26,13 @@ type Config struct {
 	replica.Replication
 	Pipeline int // maximum number of uncommitted ops in a group; twice as many requests may be queued
 
-	WALFileSize int64
-	WALSpare    int
-	Salt        uint64        // unguessable; see wal.Options
-	TrustBodies bool          // see wal.Options
-	SyncApart   int           // see replica.LogWriterConfig
-	Vault       *cipher.Vault // encrypts the WAL, the tables and the segments; nil means no encryption
+	WALFileSize  int64
+	WALSpare     int
+	Salt         uint64        // unguessable; see wal.Options
+	TrustBodies  bool          // see wal.Options
+	Reproducible bool          // see compression.Limits
+	SyncApart    int           // see replica.LogWriterConfig
+	Vault        *cipher.Vault // encrypts the WAL, the tables and the segments; nil means no encryption
 	// WALLimit is the size of the live WAL in bytes at which a checkpoint is due.
 	WALLimit int64
 	// DirectFrom is the size in bytes of the smallest batch that is written directly to its
@@ -138,7 +139,8 @@ func (c *Config) machineConfig(s shard.GroupSpec) partition.Config {
 			Group: uint64(s.ID), Partition: s.Partition,
 			Disk: c.Disk, Files: c.Files, Vault: c.Vault, TailBytes: c.TailBytes, DirectWriteMin: c.DirectFrom,
 			NeverGathered: c.NeverGathered, MayMoveStaged: func() bool { return !c.awaitsRaise() },
-			SegmentSize: s.SegmentSize, MessagesToSave: s.MessagesToSave, BytesToSave: s.BytesToSave, Preallocate: s.Preallocate,
+			IndexesTimes: func() bool { return c.levelHas(schema.IndexedTimes) },
+			SegmentSize:  s.SegmentSize, MessagesToSave: s.MessagesToSave, BytesToSave: s.BytesToSave, Preallocate: s.Preallocate,
 		},
 	}
 }

@@ -10,7 +10,6 @@ const (
 	Identity  = "FORMAT" // identifies the cluster and the node
 	Boot      = "LIFE"   // the boot number of a cluster member
 	PageCache = "CACHE"  // tells a single node whether unsynced writes may have been lost
-	Times     = "TIMES"  // what Kafka's searches by time have scanned; it may be deleted
 	// CopiesValid marks the second copies of files as up to date. Its name is that of the temporary
 	// file through which releases without second copies write LIFE, so running such a release
 	// removes the marker.

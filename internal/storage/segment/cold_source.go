@@ -84,12 +84,14 @@ type coldStep struct {
 	first        uint64 // of the segment's offsets, the first that is not deleted
 	hidden       uint64 // how many of them are hidden; a reader sees none or all of the aborted ones, which only grow
 	backward     bool
+	isOfTimes    bool // the step of a search by the producers' times, which only sum and offset decide
 }
 
 // coldNote is the offset at which a step ends, and the number of messages that it passes.
 type coldNote struct {
 	offset   uint64
 	messages int
+	newest   int64 // the highest time of a producer in the block, with isOfTimes
 }
 
 func (n *ColdNotes) get(step coldStep) (coldNote, bool) {

@@ -61,6 +61,8 @@ type Config struct {
 	Importing bool
 	// MayMoveStaged reports whether every release that may open the directory can complete a move; see moveRest. It may be nil.
 	MayMoveStaged func() bool
+	// IndexesTimes reports whether index files may have the producers' times. Any goroutine calls it. It may be nil.
+	IndexesTimes func() bool
 }
 
 // withDefaults fills in the defaults and validates the result.
@@ -93,3 +95,5 @@ func (c *Config) validate() error {
 
 // short reports whether a segment is smaller than a full one.
 func (c *Config) short(s *segment) bool { return s.size < c.SegmentSize }
+
+func (c *Config) indexesTimes() bool { return c.IndexesTimes != nil && c.IndexesTimes() }

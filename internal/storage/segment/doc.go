@@ -4,7 +4,7 @@
 // # Guarantees
 //
 //   - The position of every batch follows from the calls of Append, Seal, DropThrough, Purge, the Rewriter and the
-//     Importer alone. Replicas that make the same calls have the same Manifest and, after decryption, the same bytes in their files.
+//     Importer alone. Replicas that make the same calls have the same Manifest and, after decryption, the same bytes in their logs.
 //   - The records of a segment cover all its offsets, so a missing or misplaced one is detected. Only the messages have
 //     gaps, within the blocks that compaction writes; see package compression.
 //   - A batch can be read as soon as Append returns, whether or not it has been written.

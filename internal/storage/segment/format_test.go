@@ -14,6 +14,7 @@ func TestGoldenBytes(t *testing.T) {
 	for want, got := range map[string][]byte{
 		goldenIndexHeader: id.appendHeader(nil),
 		goldenIndexEntry:  indexEntry{offset: 25, time: 1700000000000050, pos: 3000}.append(nil, id.seed(), 2),
+		goldenTimedEntry:  indexEntry{25, 1700000000000050, 3000, boundOf(1700000000000)}.append(nil, id.seed(), 2),
 	} {
 		if hex.EncodeToString(got) != strings.Join(strings.Fields(want), "") {
 			t.Errorf("got %x\nwant %s", got, want)
@@ -27,13 +28,20 @@ const (
 		0000000000000000000000009b1066b2`
 	goldenIndexEntry = `
 		190000000000000032401e18240a0600b80b0000000000000200000095d433ea`
+	goldenTimedEntry = `
+		190000000000000032401e18240a0600b80b000000000268e5cf8b01b7da45b0`
 )
 
 // An index entry decodes only with its own checksum, length and number, and only in the file
 // for which it was made. A header decodes only if it is exactly what appendHeader makes.
 func TestIndexEntryRefusesEveryFlippedBit(t *testing.T) {
+	refusesEveryFlippedBit(t, indexEntry{3, 9, 1, unknownBound})
+	refusesEveryFlippedBit(t, indexEntry{3, 9, 1, boundOf(5)})
+}
+
+func refusesEveryFlippedBit(t *testing.T, e indexEntry) {
 	id := indexIdentity{interval: 1024, group: 7, base: 3}
-	entry := indexEntry{3, 9, 1}.append(nil, id.seed(), 2)
+	entry := e.append(nil, id.seed(), 2)
 	header := id.appendHeader(nil)
 	for at := range 8 * len(entry) {
 		bad := bytes.Clone(entry)
@@ -66,7 +74,8 @@ func TestIndexEntryRefusesEveryFlippedBit(t *testing.T) {
 
 func FuzzDecodeIndex(f *testing.F) {
 	id := indexIdentity{interval: 1024, group: 7, base: 3}
-	f.Add(indexEntry{3, 9, 0}.append(id.appendHeader(nil), id.seed(), 0), uint32(0))
+	f.Add(indexEntry{3, 9, 0, unknownBound}.append(id.appendHeader(nil), id.seed(), 0), uint32(0))
+	f.Add(indexEntry{3, 9, 0, boundOf(5)}.append(id.appendHeader(nil), id.seed(), 0), uint32(0))
 	f.Fuzz(func(t *testing.T, b []byte, number uint32) {
 		if got, err := decodeIndexHeader(b); err == nil && !bytes.Equal(got.appendHeader(nil), b[:indexHeaderSize]) {
 			t.Fatalf("header %x decodes to %+v", b[:indexHeaderSize], got)

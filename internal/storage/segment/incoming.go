@@ -9,6 +9,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
 	"galgo/internal/storage/disk"
 	"galgo/internal/sys/buffer"
 )
@@ -62,6 +63,7 @@ func (r *Run) Matches(s RangeSum) bool {
 func (in *Incoming) startAfter(have Info) {
 	s := in.seg
 	s.size, s.last, s.time, s.indexed, s.onDisk = have.Size, have.Last, have.Time, have.Indexed, have.Entries
+	s.times.interval = compression.AnyTime
 	in.log, in.written = stagedFile{s.logName, have.Size, have.Size}, have.Size
 	in.index = stagedFile{s.indexName, 0, uint64(indexPos(in.want.Entries))}
 	if have.Size > 0 {
@@ -120,11 +122,16 @@ func (in *Incoming) walker() walker {
 
 // take verifies the next record, and adds it to the segment.
 func (in *Incoming) take(w *walker) error {
-	_, head, err := w.record()
-	if err == nil {
-		in.seg.append(&head, in.cfg.IndexInterval)
+	b, head, err := w.record()
+	if err != nil {
+		return err
 	}
-	return err
+	newest := int64(compression.AnyTime)
+	if w.encryptor == nil { // Only a file that is resumed is encrypted.
+		newest = compression.NewestTime(b)
+	}
+	in.seg.append(&head, newest, in.cfg.IndexInterval)
+	return nil
 }
 
 // checkEnd fails if the segment is complete and is not what the manifest says.
@@ -350,7 +357,7 @@ func (in *Incoming) writeIndex() error {
 	if in.index.from == 0 {
 		b = id.appendHeader(b)
 	}
-	b = appendEntries(b, id.seed(), in.seg.onDisk, in.seg.memIndex)
+	b = in.cfg.appendEntries(b, id.seed(), in.seg.onDisk, in.seg.memIndex)
 	in.seg.memIndex, in.rest = nil, nil
 	unsynced := stagedFile{in.index.target, in.index.from, in.index.from}.name()
 	if err := removeIfExists(in.cfg.Disk, unsynced); err != nil {

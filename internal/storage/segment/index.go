@@ -6,6 +6,8 @@ import (
 	"hash/crc32"
 	"io"
 	"sort"
+
+	"galgo/internal/message/compression"
 )
 
 // The index of a segment is sparse, and derived from its .log file. It has an entry for the first
@@ -31,12 +33,19 @@ import (
 //	off  size  field
 //	  0     8  offset     of the record's first message; strictly increasing
 //	  8     8  timestamp  of the record, µs; strictly increasing
-//	 16     8  position   of the record in the log, bytes; strictly increasing
-//	 24     4  number     i, so that a misplaced entry is detected
+//	 16     6  position   of the record in the log, bytes; strictly increasing
+//	 22     6  newest     bounds the producers' times since the previous entry; see timeBound
+//	 28     4  check      CRC-32C of the header's bytes 0..60, then of bytes 0..28; XOR the complement of i
+//
+// Below level 7, and where those times are not known, the entry ends otherwise:
+//
+//	off  size  field
+//	 16     8  position
+//	 24     4  number     i
 //	 28     4  crc        CRC-32C of the header's bytes 0..60, then of bytes 0..28
 //
-// Timestamps of records only increase, so the timestamp of an entry is also the highest up to that
-// record.
+// Both forms depend on i, so that a misplaced entry is detected. Timestamps of records only
+// increase, so the timestamp of an entry is also the highest up to that record.
 const (
 	indexMagic      = "galgoidx"
 	indexVersion    = 1
@@ -54,6 +63,44 @@ type indexEntry struct {
 	offset uint64
 	time   uint64 // µs
 	pos    uint64
+	newest timeBound // of the records from the previous entry up to this one
+}
+
+// withoutTime returns the part of the entry that is the same on all replicas.
+func (e indexEntry) withoutTime() indexEntry {
+	e.newest = unknownBound
+	return e
+}
+
+// timeBound is a time in ms that no message exceeds, in 48 bits. From -1 to the year 6429 it is that time plus 2. Later times,
+// which producers send if they mistake the unit, have the highest bit, and lack their own lowest 16.
+type timeBound uint64
+
+const (
+	unknownBound timeBound = 0
+	coarseBound  timeBound = 1 << 47
+	coarseBits             = 16
+	positionBits           = 48
+)
+
+func boundOf(ms int64) timeBound {
+	switch {
+	case ms == compression.AnyTime:
+		return unknownBound
+	case ms >= int64(coarseBound)-2:
+		return coarseBound | timeBound(ms>>coarseBits)
+	}
+	return timeBound(max(ms, -1) + 2)
+}
+
+func (b timeBound) ms() int64 {
+	switch {
+	case b == unknownBound:
+		return compression.AnyTime
+	case b >= coarseBound:
+		return int64(b-coarseBound)<<coarseBits | (1<<coarseBits - 1)
+	}
+	return int64(b) - 2
 }
 
 // indexIdentity holds the header fields that distinguish one index file from another.
@@ -115,23 +162,31 @@ func (e indexEntry) append(b []byte, seed, number uint32) []byte {
 	start := len(b)
 	b = binary.LittleEndian.AppendUint64(b, e.offset)
 	b = binary.LittleEndian.AppendUint64(b, e.time)
-	b = binary.LittleEndian.AppendUint64(b, e.pos)
-	b = binary.LittleEndian.AppendUint32(b, number)
-	return binary.LittleEndian.AppendUint32(b, crc32.Update(seed, castagnoli, b[start:]))
+	b = binary.LittleEndian.AppendUint64(b, e.pos|uint64(e.newest)<<positionBits)
+	last, mask := uint32(e.newest>>(64-positionBits)), ^number
+	if e.newest == unknownBound {
+		last, mask = number, 0
+	}
+	b = binary.LittleEndian.AppendUint32(b, last)
+	return binary.LittleEndian.AppendUint32(b, crc32.Update(seed, castagnoli, b[start:])^mask)
 }
 
 // decodeIndexEntry decodes the entry with the given number. seed is the checksum seed of the file.
 func decodeIndexEntry(b []byte, seed, number uint32) (indexEntry, error) {
-	if len(b) != indexEntrySize ||
-		crc32.Update(seed, castagnoli, b[:28]) != binary.LittleEndian.Uint32(b[28:]) ||
-		binary.LittleEndian.Uint32(b[24:]) != number {
+	if len(b) != indexEntrySize {
 		return indexEntry{}, errIndex
 	}
-	return indexEntry{
-		offset: binary.LittleEndian.Uint64(b),
-		time:   binary.LittleEndian.Uint64(b[8:]),
-		pos:    binary.LittleEndian.Uint64(b[16:]),
-	}, nil
+	e := indexEntry{offset: binary.LittleEndian.Uint64(b), time: binary.LittleEndian.Uint64(b[8:]), pos: binary.LittleEndian.Uint64(b[16:])}
+	last := binary.LittleEndian.Uint32(b[24:])
+	mask := crc32.Update(seed, castagnoli, b[:28]) ^ binary.LittleEndian.Uint32(b[28:])
+	if mask == 0 && last == number && e.pos>>positionBits == 0 {
+		return e, nil
+	}
+	e.pos, e.newest = e.pos&(1<<positionBits-1), timeBound(e.pos>>positionBits|uint64(last)<<(64-positionBits))
+	if mask != ^number || e.newest == unknownBound {
+		return indexEntry{}, errIndex
+	}
+	return e, nil
 }
 
 // indexed appends e, the entry for the next record of a .log file, if that record is to be indexed.

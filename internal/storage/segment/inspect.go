@@ -216,7 +216,7 @@ func (r *Report) compareIndex(src source, records []indexEntry) error {
 		for len(records) > 0 && records[0].pos < e.pos {
 			records = records[1:]
 		}
-		if err != nil || len(records) == 0 || records[0] != e {
+		if err != nil || len(records) == 0 || records[0] != e.withoutTime() {
 			r.IndexProblem = fmt.Sprintf("entry %d is corrupt or does not point at a valid batch", r.IndexEntries)
 			return nil
 		}

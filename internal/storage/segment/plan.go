@@ -23,8 +23,8 @@ type Plan struct {
 	Now time.Time
 	// Tally is nil unless the query has asked for it.
 	Tally *Tally
-	// Uploads is nil unless the query has asked for it.
-	Uploads []UploadTimes
+	// Times is the result of a query with SkipsOlder, once the plan has been read.
+	Times TimeRange
 
 	cfg    *Config
 	want   target
@@ -37,6 +37,7 @@ type Plan struct {
 	memory []tailRun    // whole records that follow those of the spans; only hidden and empty ones are left out
 	holds  buffer.Holds // of memory
 	cold   coldRead
+	times  *timeSearch // narrows Times; the plan then reads no message
 
 	received *Received // replaces spans and memory if another node has read the messages
 
@@ -116,8 +117,10 @@ type Query struct {
 	Withheld uint64
 	// TallyBelow, unless it is 0, asks for the Tally from the offset From up to this one.
 	TallyBelow uint64
-	// Uploads asks for the first UploadTimesMax uploaded segments from the offset From on.
-	Uploads bool
+	// SkipsOlder asks for no messages, but for Plan.Times: the next offsets from From on that may have a producer's time of at
+	// least NotBefore, in ms.
+	SkipsOlder bool
+	NotBefore  int64
 }
 
 // Plan fills p with the locations of the messages that q selects. It does no I/O. The plan is empty if there are no
@@ -136,8 +139,9 @@ func (st *Store) Plan(q Query, p *Plan) {
 	if q.TallyBelow > 0 {
 		p.Tally = st.segments.tally(max(q.From, q.First), min(q.TallyBelow, p.limit), q.Hidden)
 	}
-	if q.Uploads {
-		p.Uploads = st.segments.uploadTimes(q.From)
+	if q.SkipsOlder {
+		st.planTimes(max(q.From, q.First), q.NotBefore, p)
+		return
 	}
 	want := target{value: q.Hidden.Skip(max(q.From, q.First))}
 	if q.ByTime {

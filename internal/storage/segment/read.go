@@ -67,6 +67,9 @@ func (p *Plan) read(r *Reply) (err error) {
 	if p.received != nil {
 		return p.readReceived(r)
 	}
+	if p.times != nil {
+		return p.times.run()
+	}
 	if p.search.wanted > 0 {
 		err = p.searchBack()
 	}
@@ -464,17 +467,23 @@ func (p *Plan) rebuildIndex(s *span, log io.ReaderAt) (indexEntry, bool, error) 
 	if e, found, err := p.searchFile(s, log); !errors.Is(err, errIndex) {
 		return e, found, err
 	}
+	entries, err := p.replaceIndex(s, log)
+	e, found := searchEntries(entries, p.want)
+	return e, found, err
+}
+
+// replaceIndex derives the entries of a span, and writes them. The caller holds segment.indexMu.
+func (p *Plan) replaceIndex(s *span, log io.ReaderAt) ([]indexEntry, error) {
 	entries, err := buildIndex(s, log, p.cfg)
 	if err != nil {
-		return indexEntry{}, false, err
+		return nil, err
 	}
 	if s.seg.filesAreStale() { // the files may be removed already, and an index created now would be left behind
-		return indexEntry{}, false, ErrStale
+		return nil, ErrStale
 	}
 	// An error here costs only speed: the next reader tries again.
 	p.writeIndex(s.seg, entries[:min(len(entries), int(s.onDisk))])
-	e, found := searchEntries(entries, p.want)
-	return e, found, nil
+	return entries, nil
 }
 
 // writeIndex writes the header and the first entries of an index file. Write jobs append
@@ -490,7 +499,7 @@ func (p *Plan) writeIndex(s *segment, entries []indexEntry) {
 	defer f.release()
 	id := s.indexIdentity(p.cfg.IndexInterval)
 	b := id.appendHeader(make([]byte, 0, indexHeaderSize+len(entries)*indexEntrySize))
-	_ = f.WriteAt(appendEntries(b, id.seed(), 0, entries), 0)
+	_ = f.WriteAt(p.cfg.appendEntries(b, id.seed(), 0, entries), 0)
 }
 
 // buildIndex derives the index entries of a span from its .log file, by the rule of segment.append.

@@ -244,26 +244,7 @@ func (p *Plan) stepBackCold(s *span, search backSearch) (from, start uint64, n i
 		rest, offset = rest[len(b):], head.end()
 	}
 	offsets = p.visibleBelow(offsets, step.offset)
-	p.Cold.Notes().put(step, coldNote{from, len(offsets)})
+	p.Cold.Notes().put(step, coldNote{offset: from, messages: len(offsets)})
 	start, n = search.among(offsets)
 	return from, start, n, nil
-}
-
-// UploadTimes bounds the times in an uploaded segment, which has the offsets from Base up to Next.
-type UploadTimes struct {
-	Base, Next uint64
-	Newest     int64  // see Upload
-	Stored     uint64 // see Info.Time
-}
-
-// UploadTimesMax is the most segments in Plan.Uploads.
-const UploadTimesMax = 1024
-
-func (l segmentList) uploadTimes(from uint64) (all []UploadTimes) {
-	for i := l.find(target{value: from}); i < len(l) && len(all) < UploadTimesMax; i++ {
-		if s := l[i]; s.upload.Exists() {
-			all = append(all, UploadTimes{s.base, s.next(), s.upload.Newest, s.time})
-		}
-	}
-	return all
 }

@@ -35,16 +35,34 @@ const decompressedMin = 256 << 10
 // passesThrough reports whether a compressed batch is returned as it is stored. One with deleted messages is not.
 func (p *Plan) passesThrough(b batch.Batch) bool {
 	c, _ := b.Compressed()
-	return c.Encoding == batch.EncodingRecords && p.Decompression.PassThrough.Has(compression.Codec(c.Codec)) && b.BaseOffset() >= p.First
+	return p.takesRecords(b, compression.Codec(c.Codec))
+}
+
+// takesRecords reports whether the reader would take a batch whole, as Kafka's records, if that had a codec.
+func (p *Plan) takesRecords(b batch.Batch, codec compression.Codec) bool {
+	c, _ := b.Compressed()
+	taken := p.Decompression.PassThrough
+	if c.Encoding == batch.EncodingRecordBlock && (taken&compression.Blocks == 0 || p.want.byTime) {
+		return false
+	}
+	return c.Encoding.HasRecords() && taken.Has(codec) && b.BaseOffset() >= p.First
+}
+
+// appendWhole appends a batch that passesThrough, and reports whether it has fit.
+func (r *Reply) appendWhole(p *Plan, b batch.Batch) (fits bool) {
+	if r.Count > 0 && len(b) > p.bytes-r.Bytes {
+		return false
+	}
+	r.append(b)
+	return true
 }
 
 // appendCompressed appends the messages from..to-1 of a compressed batch, and returns the end of those that it has appended.
 func (r *Reply) appendCompressed(p *Plan, b batch.Batch, from, to uint32) (uint32, error) {
 	if p.passesThrough(b) {
-		if r.Count > 0 && len(b) > p.bytes-r.Bytes {
+		if !r.appendWhole(p, b) {
 			return from, nil
 		}
-		r.append(b)
 		return b.MessageCount(), nil
 	}
 	if compression.IsFromEntry(b) && r.takesAsSent(p, b, from, to) {
@@ -68,6 +86,9 @@ func (r *Reply) appendBlock(p *Plan, b batch.Batch) (full bool, err error) {
 	if b.Messages() == 0 {
 		return false, nil
 	}
+	if p.passesThrough(b) || compression.IsFromEntry(b) && p.takesRecords(b, compression.None) {
+		return r.appendRecordBlock(p, b)
+	}
 	want := compression.BlockSelection{Group: p.cfg.Group, Offset: p.want.offset(), Count: p.count - r.Count, AtLeastOne: r.Count == 0}
 	if want.Bytes = r.reserve(p, b, min(want.Count, b.Messages())); p.want.byTime {
 		want.Time = p.want.value
@@ -78,6 +99,25 @@ func (r *Reply) appendBlock(p *Plan, b batch.Batch) (full bool, err error) {
 		r.count(got.Messages, got.First, got.Last)
 	}
 	return got.More || r.Count >= p.count, p.undecodable(b, err)
+}
+
+// appendRecordBlock is appendBlock for a reader that takes the block whole.
+func (r *Reply) appendRecordBlock(p *Plan, b batch.Batch) (full bool, err error) {
+	k, _ := b.RecordBlock()
+	first, last := b.BaseOffset()+uint64(k.First), b.BaseOffset()+uint64(k.Last)
+	var fits bool
+	switch {
+	case last < p.want.offset():
+		return false, nil
+	case p.passesThrough(b):
+		fits = r.appendWhole(p, b)
+	default:
+		fits, err = r.appendAsSent(p, b, false)
+	}
+	if fits {
+		r.count(b.Messages(), max(first, p.want.offset()), last)
+	}
+	return !fits || r.Count >= p.count, err
 }
 
 // space returns the bytes that the messages of a compressed batch may take.

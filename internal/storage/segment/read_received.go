@@ -15,7 +15,7 @@ type Received struct {
 	Selected    uint32 // see Plan.Selected
 	Earliest    uint64 // see Plan.First
 	Pending     bool   // the read has ended with a *Pending
-	Uploads     []UploadTimes
+	Times       TimeRange
 }
 
 // errReceived marks batches that the node which read them had verified, and that are invalid here.
@@ -25,7 +25,7 @@ var errReceived = errors.New("the batches that another node has read are invalid
 func (p *Plan) Receive(group uint64, r Received) {
 	p.Reset()
 	p.cfg, p.received, p.count, p.First = &Config{Group: group}, &r, r.Selected, r.Earliest
-	p.Uploads = r.Uploads
+	p.Times = r.Times
 }
 
 // readReceived verifies the received batches, and adds them to the reply.

@@ -10,7 +10,7 @@ import (
 func (r *Reply) takesAsSent(p *Plan, b batch.Batch, from, to uint32) bool {
 	c, _ := b.Compressed()
 	if c.Encoding == batch.EncodingRecords {
-		return p.Decompression.PassThrough.Has(compression.None) && b.BaseOffset() >= p.First
+		return p.takesRecords(b, compression.None)
 	}
 	return to-from == b.MessageCount() && r.space(p, b) == b.ExpandedSize()
 }

@@ -135,7 +135,7 @@ func (r *Reader) compareIndex(s *segment) error {
 			r.problem(fmt.Errorf("%s: the index has only %d of %d entries; the server rebuilds it", s.indexName, i, s.onDisk))
 			return nil
 		}
-		if e, err := decodeIndexEntry(b[from:from+indexEntrySize], want.seed(), i); err != nil || e != r.entries[i] {
+		if e, err := decodeIndexEntry(b[from:from+indexEntrySize], want.seed(), i); err != nil || e.withoutTime() != r.entries[i] {
 			r.problem(fmt.Errorf("%s at byte %d: entry %d does not point at the batch at byte %d; the server rebuilds the index", s.indexName, from, i, r.entries[i].pos))
 			return nil
 		}

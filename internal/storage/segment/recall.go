@@ -104,7 +104,7 @@ func (r *Recall) Sync() error {
 		return r.note(fmt.Errorf("the upload has only %d of %d bytes", r.in.written, r.in.want.Size))
 	}
 	id := r.seg.indexIdentity(r.in.cfg.IndexInterval)
-	err := r.index.WriteAt(appendEntries(id.appendHeader(nil), id.seed(), 0, r.in.seg.memIndex), 0)
+	err := r.index.WriteAt(r.in.cfg.appendEntries(id.appendHeader(nil), id.seed(), 0, r.in.seg.memIndex), 0)
 	if err == nil {
 		err = errors.Join(r.in.file.Sync(), r.index.Sync())
 	}

@@ -225,7 +225,7 @@ func (x *Scanner) CheckIndex() (patches []Patch, err error) {
 			return err
 		}
 		id := x.seg.indexIdentity(x.cfg.IndexInterval)
-		b := appendEntries(id.appendHeader(nil), id.seed(), 0, entries[:min(len(entries), int(x.onDisk))])
+		b := x.cfg.appendEntries(id.appendHeader(nil), id.seed(), 0, entries[:min(len(entries), int(x.onDisk))])
 		patches = []Patch{{seg: x.seg, index: true, bytes: b}}
 		return nil
 	})

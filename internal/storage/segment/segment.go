@@ -74,6 +74,7 @@ type segment struct {
 	removalStarted atomic.Bool
 
 	bookmark bookmark
+	times    segmentTimes
 
 	// log and index stay open from the first write until a sync, so that the sync reports the
 	// errors of the writes. createTried is set before the .log file is created, and created after
@@ -93,6 +94,7 @@ func newSegment(cfg *Config, generation, base, edition uint64) *segment {
 		group: cfg.Group, generation: generation, base: base, edition: edition,
 		logName:   path.Join(cfg.Dir, fileName(generation, base, edition, logSuffix)),
 		indexName: path.Join(cfg.Dir, fileName(generation, base, edition, indexSuffix)),
+		times:     segmentTimes{interval: compression.AnyTime, page: compression.AnyTime},
 	}
 }
 
@@ -112,13 +114,14 @@ func (s *segment) next() uint64 {
 }
 
 // append adds a record and returns its position in the .log file. The record gets an
-// index entry if the last one is interval bytes or more before it.
-func (s *segment) append(r *recordHead, interval uint32) (pos uint64) {
+// index entry if the last one is interval bytes or more before it. newest is its compression.NewestTime.
+func (s *segment) append(r *recordHead, newest int64, interval uint32) (pos uint64) {
 	pos = s.size
 	if s.entries() == 0 || pos-s.indexed >= uint64(interval) {
-		s.memIndex = append(s.memIndex, indexEntry{offset: r.base, time: r.time, pos: pos})
+		s.memIndex = append(s.memIndex, indexEntry{offset: r.base, time: r.time, pos: pos, newest: s.times.endInterval(s.entries())})
 		s.indexed = pos
 	}
+	s.times.interval = max(s.times.interval, newest)
 	s.size += r.length
 	s.last = r.end() - 1
 	s.time = r.time
@@ -129,7 +132,7 @@ func (s *segment) append(r *recordHead, interval uint32) (pos uint64) {
 func (s *segment) appendBatch(r *recordHead, b batch.Batch, interval uint32) (pos uint64) {
 	s.removed += uint64(r.count - b.Messages())
 	s.shrinkage += compression.Shrinkage(b)
-	return s.append(r, interval)
+	return s.append(r, compression.NewestTime(b), interval)
 }
 
 // forgetSynced drops from memory the index entries that a sync has made durable.

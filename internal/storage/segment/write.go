@@ -304,7 +304,7 @@ func (j *WriteJob) writeIndex(c *chunk) error {
 	if len(c.entries) == 0 {
 		return nil
 	}
-	j.scratch = appendEntries(j.scratch[:0], id.seed(), c.number, c.entries)
+	j.scratch = j.cfg.appendEntries(j.scratch[:0], id.seed(), c.number, c.entries)
 	return s.index.WriteAt(j.scratch, indexPos(c.number))
 }
 
@@ -319,8 +319,12 @@ func (j *WriteJob) openIndex(s *segment) (made bool, err error) {
 }
 
 // appendEntries encodes entries, of which the first has the given number.
-func appendEntries(b []byte, seed, number uint32, entries []indexEntry) []byte {
+func (c *Config) appendEntries(b []byte, seed, number uint32, entries []indexEntry) []byte {
+	withTimes := c.indexesTimes()
 	for i, e := range entries {
+		if !withTimes {
+			e = e.withoutTime()
+		}
 		b = e.append(b, seed, number+uint32(i))
 	}
 	return b

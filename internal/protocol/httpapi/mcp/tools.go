@@ -74,7 +74,7 @@ func readingTools() []tool {
 		"order":     word("Which messages come first. Default: oldest.", "oldest", "newest"),
 		"offset":    number("Begin with this offset."),
 		"time":      text(`Begin at this time: RFC 3339, or as "15m ago".`),
-		"clock":     word("What time means: sent_at, or when it was stored. Default: producer; exact avoids time_sampled.", "producer", "exact", "server"),
+		"clock":     word("What time means: sent_at, or when it was stored. Default: producer.", "producer", "server"),
 		"limit":     bounded("Maximum number of messages.", 1, 20, 200),
 		"preview":   preview(1024),
 		"decode":    decoding(),

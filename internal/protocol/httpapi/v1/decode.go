@@ -72,7 +72,7 @@ func (s *sending) decodeAll() error {
 		switch name := brief(members.Key()); name {
 		case "messages":
 			err = s.decodeList()
-		case "gaps", "cursor", "start_cursor", "search", "time_sampled", "scanned", "undecoded", "remaining", "remaining_at_most":
+		case "gaps", "cursor", "start_cursor", "search", "scanned", "undecoded", "remaining", "remaining_at_most":
 			err = s.parser.Skip()
 		default:
 			err = httpapi.Invalid(name, "there is no member %q, %s", name, want).Advise(toPayloads)

@@ -134,11 +134,10 @@ type move struct {
 	Skipped   uint64  `json:"skipped"`
 	AtMost    bool    `json:"at_most,omitempty"`
 	Other     *uint64 `json:"other_clock_offset,omitempty"`
-	Sampled   bool    `json:"time_sampled,omitempty"`
 }
 
 func moveOf(m groups.Move) move {
-	return move{m.Partition, m.From, m.To, m.Repeated.Messages, m.Skipped.Messages, m.Repeated.AtMost || m.Skipped.AtMost, optional(m.ByServerClock, m.ByServerClock != m.To), m.Sampled}
+	return move{m.Partition, m.From, m.To, m.Repeated.Messages, m.Skipped.Messages, m.Repeated.AtMost || m.Skipped.AtMost, optional(m.ByServerClock, m.ByServerClock != m.To)}
 }
 
 // clock returns the clock by which a time is searched.

@@ -57,10 +57,6 @@ func (r *request) openReader(reading fetch.Reading, cursor string) (reader *fetc
 		reader, code = r.readers.Open(r.Context(), r.Conn.Fetcher(), r.Session.Actor, reading)
 		return code
 	})
-	if h := r.Writer().Header(); err == nil && reader.Sampled() {
-		h.Set("Galgo-Time-Sampled", "true")
-		h.Add("Access-Control-Expose-Headers", "Galgo-Time-Sampled")
-	}
 	return reader, err
 }
 
@@ -145,9 +141,6 @@ func (p *messagePage) respondJSON(r *request, wait time.Duration) error {
 	if report := reportOf(p.filter); report != nil {
 		p.RawStr(`,"search":`)
 		p.Raw(report)
-	}
-	if p.reader.Sampled() {
-		p.RawStr(`,"time_sampled":true`)
 	}
 	if p.undecoded > 0 {
 		p.Number(`,"undecoded":`, p.undecoded)

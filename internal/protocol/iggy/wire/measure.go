@@ -8,11 +8,10 @@ import (
 const measureTargetSize = 29
 
 // MeasureRequest asks for offsets and numbers of messages: [ident stream][ident topic][u32 targets] and at most
-// FetchTargetsMax targets, then [u8 may sample]. The response is a JSON array with "offset", "sampled", "messages" and "at_most" for each.
+// FetchTargetsMax targets, then a u8 of 0 or 1, which has no effect. The response is a JSON array with "offset", "messages" and "at_most" for each.
 type MeasureRequest struct {
 	Stream, Topic galgo.Identifier
 	Targets       []MeasureTarget
-	MaySample     bool // see position.Spot
 }
 
 // MeasureTarget is [u32 partition][strategy][i64 skip][u64 count to].
@@ -29,9 +28,6 @@ func (r MeasureRequest) Append(b []byte) []byte {
 		b = codec.AppendStrategy(le.AppendUint32(b, t.Partition), t.From)
 		b = le.AppendUint64(le.AppendUint64(b, uint64(t.Skip)), t.CountTo)
 	}
-	if r.MaySample {
-		return append(b, 1)
-	}
 	return append(b, 0)
 }
 
@@ -41,7 +37,7 @@ func DecodeMeasureRequest(body []byte) (MeasureRequest, error) {
 	for range c.Count("targets", measureTargetSize) {
 		r.Targets = append(r.Targets, MeasureTarget{c.Uint32("partition"), c.Strategy(), int64(c.Uint64("skip")), c.Uint64("count to")})
 	}
-	r.MaySample = c.Bool("may sample")
+	c.Bool("end")
 	if len(r.Targets) > FetchTargetsMax {
 		c.Fail("targets", "more than 1000")
 	}

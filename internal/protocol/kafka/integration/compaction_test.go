@@ -391,7 +391,6 @@ func TestReaderNoticesAPurgeBehindAGap(t *testing.T) {
 	}
 }
 
-// The first search indexes a block, whose newest record compaction then removes.
 func TestMaximumTimestampAfterCompaction(t *testing.T) {
 	t.Parallel()
 	n := compacted{Node: withTopic(kafkatest.Start(t, cleansOften), 1, "cleanup.policy=compact"), t: t}

@@ -201,9 +201,11 @@ func TestSearchesByTimeArePaced(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	c := crewAt(t, withTopic(kafkatest.Start(t), 1))
-	c.succeeds(produceOf(0, plainBatch(1)))
-	q := &kmsg.ListOffsetsRequest{Version: 7, Topics: []kmsg.ListOffsetsRequestTopic{{Topic: "t", Partitions: make([]kmsg.ListOffsetsRequestTopicPartition, 2500)}}}
+	_, err := c.own.SendMessages(t.Context(), kafkaStream, topicT, galgo.ToPartition(0), []galgo.Message{{Payload: testenv.Noise(8 << 20)}})
+	c.ok(err)
+	q := &kmsg.ListOffsetsRequest{Version: 7, Topics: []kmsg.ListOffsetsRequestTopic{{Topic: "t", Partitions: make([]kmsg.ListOffsetsRequestTopicPartition, 90)}}}
 	c.succeeds(q)
+	q.Topics[0].Partitions = q.Topics[0].Partitions[:1]
 	c.succeeds(q)
 	c.Do("GET /metrics", "").Want(http.StatusOK, `galgo_waits_total{resource="scans"} 1`)
 }

@@ -151,7 +151,7 @@ func TestListOffsetsByTime(t *testing.T) {
 		t.Errorf("the newest is %v", got)
 	}
 	deleteBelow(c, 2)
-	for range 2 { // the second time from the index
+	for range 2 {
 		for time, want := range map[int64][3]int64{
 			-1: {10_000, -1}, -2: {2, -1}, -3: {9000, future}, -4: {2, -1}, -5: {-1, -1, 35},
 			0: {2, 20}, 40_951: {4096, 40_960}, 95_000: {9000, future}, future: {9000, future}, future + 1: {-1, -1},

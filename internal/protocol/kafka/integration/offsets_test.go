@@ -112,7 +112,7 @@ func TestSearchByTimeBehindAFastClock(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := n.Dial()
-	for _, offset := range []int64{0, 8999, 4000, 1} { // all but the first two use what the second has read
+	for _, offset := range []int64{0, 8999, 4000, 1} {
 		if got := listed(c, ahead.UnixMilli()+offset); got[0] != offset {
 			t.Errorf("%v, want offset %d", got, offset)
 		}

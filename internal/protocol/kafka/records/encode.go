@@ -203,6 +203,10 @@ func (e *Encoder) writeHeaderOf(b []byte, stored batch.Batch, s Style) []byte {
 	c, compressed := stored.Compressed()
 	e.base, e.count, e.baseTime, e.maxTime = s.Base+int64(stored.BaseOffset()), int64(stored.MessageCount()), c.BaseTime, c.MaxTime
 	e.last = e.base + e.count - 1
+	block, isBlock := stored.RecordBlock()
+	if isBlock {
+		e.base, e.last, e.count = e.base+int64(block.First), e.base+int64(block.Last), int64(c.Messages)
+	}
 	if s.Codec = compression.Codec(c.Codec); s.AppendTime { // Clients then give every record the maximum time.
 		e.maxTime = int64(stored.BaseTimestamp() / 1000)
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"galgo/internal/message/compression"
+	"galgo/internal/message/record"
 	"galgo/internal/mirror/source"
 )
 
@@ -162,10 +163,10 @@ func (s *fetchedRecords) scan() bool {
 	if s.err != nil || s.index == b.Count {
 		return false
 	}
-	body, rest, _ := cutBytes(s.rest)
-	time, body, _ := cutNumber(body[min(len(body), 1):]) // after the attributes
-	delta, body, ok := cutNumber(body)
-	if s.Fetched = (Fetched{b.base + uint64(delta), b.baseTime + time, body}); !ok || s.Offset < s.next || s.Offset >= b.end {
+	var r record.Sparse
+	rest, ok := r.Cut(s.rest, b.baseTime)
+	s.Fetched = Fetched{b.base + uint64(r.OffsetDelta), r.Time, r.Fields}
+	if !ok || s.Offset < s.next || s.Offset >= b.end {
 		s.err = refuseRecord(ErrInvalid, s.index, "is malformed, or has a wrong offset delta")
 		return false
 	}

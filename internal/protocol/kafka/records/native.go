@@ -151,6 +151,8 @@ func (n *nativeCopy) expand(stored batch.Batch, limit int) (plain batch.Batch, _
 		return nil, invalid("%v", err)
 	case len(plain) > stored.PolledSize():
 		return nil, invalid("it has %d bytes without compression, and declares %d", len(plain), stored.PolledSize())
+	case compression.NewestTime(stored) < compression.NewestTime(plain):
+		return nil, invalid("it has a message that is later than the newest time which it declares")
 	}
 	return plain, nil
 }

@@ -1,6 +1,6 @@
 import { seek } from '../api/actions.js';
 import { useData } from '../api/changes.js';
-import { clocks, count, label, localTime, number, parseTime, parseWhole, sampledText, timeExamples } from '../lib/format.js';
+import { clocks, count, label, localTime, number, parseTime, parseWhole, timeExamples } from '../lib/format.js';
 import { html, useMemo } from '../lib/view.js';
 import { attempt, Field, partitionOptions, useForm } from '../ui/controls.js';
 import { ActionDialog } from '../ui/dialog.js';
@@ -51,7 +51,6 @@ function Preview({ result, time }) {
     <p><strong>${time ? `From ${localTime(time).slice(0, 19)} on, the` : 'The'} group ${effect(result)}.</strong></p>
     <div class="card"><${Table} columns=${columns} rows=${result.partitions} /></div>
     <${OtherClock} moves=${result.partitions} />
-    ${result.partitions.some((move) => move.time_sampled) && html`<${Notice} title="The offsets are estimates">${sampledText}<//>`}
     ${result.member_count > 0 && members}`;
 }
 

@@ -43,11 +43,7 @@ const today = () => localTime(Date.now()).slice(0, 10);
 export const shortTime = (time) => localTime(time).replace(`${today()} `, '');
 
 /** The clocks by which a time can be meant. The first is the default. */
-export const clocks = Object.entries({ '': 'When sent', exact: 'When sent, exact', server: 'When stored' });
-
-/** What time_sampled means. */
-export const sampledText =
-  'Older messages were only sampled, so some whose clock was ahead may be left out. The clock “When sent, exact” reads them all.';
+export const clocks = Object.entries({ '': 'When sent', server: 'When stored' });
 
 export const timeExamples = '15m ago, 14:30, 2026-01-31 12:00';
 

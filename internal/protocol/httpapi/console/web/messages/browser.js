@@ -3,7 +3,7 @@ import { follow, read } from '../api/actions.js';
 import { changes, outage, useTask } from '../api/changes.js';
 import { ExportHits } from '../dialogs/export.js';
 import { go, here, href, topicPath } from '../lib/address.js';
-import { count, number, sampledText } from '../lib/format.js';
+import { count, number } from '../lib/format.js';
 import { useStore } from '../lib/store.js';
 import { html, useEffect, useMemo, useState } from '../lib/view.js';
 import { Gauge } from '../ui/charts.js';
@@ -110,7 +110,6 @@ export function Browser({ topic, query }) {
     <${Finder} search=${search} partitions=${topic.partition_count} onSearch=${onSearch} />
     <${ReadFailure} error=${state.error} />
     <${LeftOut} search=${search} state=${state} />
-    ${state.sampled && html`<${Notice} title="The start is an estimate">${sampledText}<//>`}
     <${Report} report=${state.report} />
     <div class="split">
       <section class="card" aria-label="Messages" aria-busy=${state.searching}>

@@ -45,7 +45,6 @@ export class Feed {
     const kept = atTop ? all.slice(0, rowsMax) : all.slice(-rowsMax);
     this.#update({ gaps: [...gaps, ...page.gaps].slice(-gapsMax), gapCount: gapCount + page.gaps.length });
     this.#update({ undecoded: undecoded + (page.undecoded ?? 0), report: mergeReports(report, page.search) });
-    if (page.time_sampled) this.#update({ sampled: true });
     this.#update({ rows: kept, dropped: dropped + all.length - kept.length, error: undefined });
     return all.length > rowsMax;
   }
