@@ -195,7 +195,7 @@ func TestSnapshotOfAProcess(t *testing.T) {
 	s.start()
 	dir := t.TempDir()
 	env := append(os.Environ(), "GALGO_ADDRESS="+s.address, "GALGO_USERNAME=admin", "GALGO_PASSWORD="+password)
-	if out, status := run(t, env, "snapshot", "-c", "stored", "-o", dir); status != 0 {
+	if out, status := run(t, env, "snapshot", "-c", "stored", "--out-dir", dir); status != 0 {
 		t.Fatalf("exit %d\n%s", status, out)
 	}
 	names, _ := filepath.Glob(filepath.Join(dir, "snapshot_*.zip"))

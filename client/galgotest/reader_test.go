@@ -328,7 +328,7 @@ func TestReaderNamesWhatIsWrong(t *testing.T) {
 		"either Group or Partitions": {Topics: topics, Group: "g", Partitions: []uint32{0}},
 		"leave out ManualCommit":     {Topics: topics, ManualCommit: true},
 		"name of the group":          {Topics: topics, Group: strings.Repeat("g", 256)},
-		"shop/order":                 {Topics: []string{"shop.order"}},
+		"shop.order:":                {Topics: []string{"shop.order"}},
 		"no partition 2":             {Topics: topics, Partitions: []uint32{2}},
 	} {
 		r, err := client.NewReader(s.admin, cfg)
