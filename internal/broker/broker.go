@@ -95,7 +95,7 @@ func New(o Options, node backend.Backend) *Broker {
 	b.authn = authn.New(authn.Config{Backend: node, Clock: o.Clock, Hasher: o.Hasher, Limits: b.limits, Warn: b.Warn, Unthrottled: o.LoginsUnthrottled, SCRAM: b.OffersSCRAM})
 	b.compression = compression.NewPool(compression.Limits{Wait: b.limits.Wait, Charge: b.budget.Adjust, Budget: o.ByteBudget})
 	b.budget.SetAside(b.compression.Cached)
-	b.fetch = fetch.New(fetch.Config{Backend: node, Clock: o.Clock, Limits: b.limits, Quotas: b.quotas, Memory: b.budget, Decompression: b.compression, Cold: o.Cold, Warn: b.Warn, ReadAheadMax: o.ReadAheadMax, ReadMemory: b.budget.NewPart("read_memory", o.ByteBudget/4)})
+	b.fetch = fetch.New(fetch.Config{Backend: node, Self: o.Home.Replica, Clock: o.Clock, Limits: b.limits, Quotas: b.quotas, Memory: b.budget, Decompression: b.compression, Cold: o.Cold, Warn: b.Warn, ReadAheadMax: o.ReadAheadMax, ReadMemory: b.budget.NewPart("read_memory", o.ByteBudget/4)})
 	b.groups = groups.New(groups.Config{
 		Backend: node, Clock: o.Clock, Fetch: b.fetch, Limits: b.limits, Audit: b.audit, Warn: b.Warn, Delivered: b.counters.Served, Timeout: o.ReplyTimeout, Isolated: o.Isolated,
 		Polls: o.Polls, Home: o.Home,

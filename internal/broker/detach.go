@@ -56,6 +56,12 @@ func (d *detacher) add(r detachRequest) {
 	d.wake.Notify()
 }
 
+func (d *detacher) isBehind() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.queue) >= detachInflightMax
+}
+
 func (d *detacher) push(r detachRequest) {
 	if len(d.queue) >= detachPendingMax {
 		d.queue = d.queue[1:]

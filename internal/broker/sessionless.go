@@ -94,11 +94,23 @@ func (c *Conn) ChangeOnce(ctx context.Context, who *authn.Identity, key string, 
 		}
 		a = run(in.Session, RequestID{Number: 1, Sum: sum, Entry: in.Born, sessionless: true})
 		if a.Outcome != metadata.OutcomeEvict || a.Reason != schema.EndReplaced {
-			c.broker.detacher.add(in.Session.end(end))
+			c.endTemporary(ctx, in.Session.end(end))
 			return a
 		}
 	}
 	return metadata.Response{Outcome: metadata.OutcomeResult, Operation: a.Operation, Code: galgo.CodeTransientNotAccepted}
+}
+
+// endTemporary leaves the end of a session to the detacher, unless that is behind. Then the request waits for it, because
+// otherwise such sessions could fill the client table, and evict those of connected clients.
+func (c *Conn) endTemporary(ctx context.Context, end detachRequest) {
+	if c.broker.detacher.isBehind() {
+		reply, ok := c.propose(ctx, end.request(), nil)
+		if ok && !isRetriable(reply) {
+			return
+		}
+	}
+	c.broker.detacher.add(end)
 }
 
 // Forget frees the entry that ChangeOnce has made in the client table, once the change cannot be retried any more.

@@ -30,6 +30,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 const (
@@ -42,6 +43,7 @@ const (
 // Config holds what the fetchers of a node share.
 type Config struct {
 	Backend       backend.Backend
+	Self          membership.NodeID
 	Clock         clock.Clock
 	Limits        *limits.Registry
 	Quotas        *quota.Meter

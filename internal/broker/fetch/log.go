@@ -2,7 +2,6 @@ package fetch
 
 import (
 	"context"
-	"net/netip"
 	"time"
 
 	"galgo"
@@ -12,7 +11,6 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
-	"galgo/internal/vsr/membership"
 )
 
 // Log is a partition as seen by a client that tracks its own offsets, as Kafka's clients do. Such a client would not
@@ -173,16 +171,6 @@ func (l *Log) request(from galgo.PollingStrategy, count uint32, bytes int) backe
 		from.Value -= min(from.Value, l.Base())
 	}
 	return backend.PollRequest{Strategy: from, Count: count, Bytes: max(bytes, 1), Uncommitted: l.Uncommitted, EarlyCommits: l.EarlyCommits, SkipRemains: l.SkipRemains}
-}
-
-// IsPrimary reports whether this node is the primary of the partition, as far as it knows.
-func (f *Fetcher) IsPrimary(ctx context.Context, l *Log) bool {
-	cluster := f.backend.Cluster(netip.Addr{})
-	return await.True(ctx, f.waiter, func(done func(bool)) {
-		f.backend.Leader(l.Group(), func(replica membership.NodeID, known bool) {
-			done(known && replica == cluster.Nodes[cluster.Self].Replica)
-		})
-	})
 }
 
 // ReadBarrier makes the next read include every message that any node has returned from the partition; see partition.ReadBarrier.

@@ -21,11 +21,12 @@ func createTopics(r *request, q *kmsg.CreateTopicsRequest) kmsg.Response {
 		return nil
 	}
 	response := kmsg.NewPtrCreateTopicsResponse()
-	for item, repeated := range distinct(q.Topics, func(t kmsg.CreateTopicsRequestTopic) string { return t.Topic }) {
-		plan, d := topics.Plan{}, namedTwice
-		if !repeated {
+	items := distinctItems(q.Topics, func(t kmsg.CreateTopicsRequestTopic) string { return t.Topic })
+	response.Topics = together(r, items, func(r *request, named namedItem[kmsg.CreateTopicsRequestTopic]) kmsg.CreateTopicsResponseTopic {
+		item, plan, d := &named.item, topics.Plan{}, namedTwice
+		if !named.isRepeated {
 			d = r.retry(func() (d apiError) {
-				plan, d = r.createTopic(&item, q.ValidateOnly)
+				plan, d = r.createTopic(item, q.ValidateOnly)
 				return d
 			})
 		}
@@ -37,8 +38,8 @@ func createTopics(r *request, q *kmsg.CreateTopicsRequest) kmsg.Response {
 		if !d.failed() {
 			r.describeCreated(&t, plan)
 		}
-		response.Topics = append(response.Topics, t)
-	}
+		return t
+	})
 	return response
 }
 
@@ -118,10 +119,11 @@ func deleteTopics(r *request, q *kmsg.DeleteTopicsRequest) kmsg.Response {
 	key := func(t kmsg.DeleteTopicsRequestTopic) partitionName {
 		return partitionName{topic: textOf(t.Topic), id: t.TopicID}
 	}
-	for item, repeated := range distinct(q.Topics, key) {
+	response.Topics = together(r, distinctItems(q.Topics, key), func(r *request, named namedItem[kmsg.DeleteTopicsRequestTopic]) kmsg.DeleteTopicsResponseTopic {
+		item := &named.item
 		t := kmsg.DeleteTopicsResponseTopic{Topic: item.Topic, TopicID: item.TopicID}
 		d := r.retry(func() apiError {
-			if repeated {
+			if named.isRepeated {
 				return namedTwice
 			}
 			if (textOf(item.Topic) == "") == (item.TopicID == [16]byte{}) {
@@ -142,20 +144,21 @@ func deleteTopics(r *request, q *kmsg.DeleteTopicsRequest) kmsg.Response {
 			})
 		})
 		t.ErrorCode, t.ErrorMessage = d.code, d.text
-		response.Topics = append(response.Topics, t)
-	}
+		return t
+	})
 	return response
 }
 
 func createPartitions(r *request, q *kmsg.CreatePartitionsRequest) kmsg.Response {
 	response := kmsg.NewPtrCreatePartitionsResponse()
-	for item, repeated := range distinct(q.Topics, func(t kmsg.CreatePartitionsRequestTopic) string { return t.Topic }) {
+	items := distinctItems(q.Topics, func(t kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
+	response.Topics = together(r, items, func(r *request, named namedItem[kmsg.CreatePartitionsRequestTopic]) kmsg.CreatePartitionsResponseTopic {
 		d := namedTwice
-		if !repeated {
-			d = r.retry(func() apiError { return r.growTopic(&item, q.ValidateOnly) })
+		if !named.isRepeated {
+			d = r.retry(func() apiError { return r.growTopic(&named.item, q.ValidateOnly) })
 		}
-		response.Topics = append(response.Topics, kmsg.CreatePartitionsResponseTopic{Topic: item.Topic, ErrorCode: d.code, ErrorMessage: d.text})
-	}
+		return kmsg.CreatePartitionsResponseTopic{Topic: named.item.Topic, ErrorCode: d.code, ErrorMessage: d.text}
+	})
 	return response
 }
 

@@ -55,7 +55,7 @@ func incrementalAlterConfigs(r *request, q *kmsg.IncrementalAlterConfigsRequest)
 
 func runAlterations(r *request, all []configAlteration) []kmsg.AlterConfigsResponseResource {
 	times := timesNamed(all, func(a configAlteration) configResource { return a.configResource })
-	return mapped(all, func(a configAlteration) kmsg.AlterConfigsResponseResource {
+	return together(r, all, func(r *request, a configAlteration) kmsg.AlterConfigsResponseResource {
 		d := newAPIError(kerr.InvalidRequest, "the request names the resource, or one of its configs, more than once")
 		if times[a.configResource] == 1 && len(timesNamed(a.edits, func(e configEdit) string { return e.Name })) == len(a.edits) {
 			d = r.retry(func() apiError { return a.run(r) })

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"log/slog"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -10,17 +11,28 @@ import (
 )
 
 func deleteRecords(r *request, q *kmsg.DeleteRecordsRequest) kmsg.Response {
-	response, permitted := kmsg.NewPtrDeleteRecordsResponse(), false
-	for _, t := range q.Topics {
-		topic := kmsg.DeleteRecordsResponseTopic{Topic: t.Topic}
-		for _, p := range t.Partitions {
-			first, code := r.deleteBelow(partitionName{topic: t.Topic, index: p.Partition}, p.Offset)
-			permitted = permitted || code != kerr.TopicAuthorizationFailed.Code
-			topic.Partitions = append(topic.Partitions, kmsg.DeleteRecordsResponseTopicPartition{Partition: p.Partition, LowWatermark: first, ErrorCode: code})
-		}
-		response.Topics = append(response.Topics, topic)
+	type deletion struct {
+		topic  string
+		below  int64
+		result *kmsg.DeleteRecordsResponseTopicPartition
 	}
-	if permitted { // Refusals are collected, so that they cost few ops.
+	response := kmsg.NewPtrDeleteRecordsResponse()
+	var all []deletion
+	for _, t := range q.Topics {
+		results := make([]kmsg.DeleteRecordsResponseTopicPartition, len(t.Partitions))
+		for i, p := range t.Partitions {
+			results[i].Partition, all = p.Partition, append(all, deletion{t.Topic, p.Offset, &results[i]})
+		}
+		response.Topics = append(response.Topics, kmsg.DeleteRecordsResponseTopic{Topic: t.Topic, Partitions: results})
+	}
+	permitted := together(r, all, func(r *request, d deletion) bool {
+		d.result.LowWatermark, d.result.ErrorCode = r.deleteBelow(partitionName{topic: d.topic, index: d.result.Partition}, d.below)
+		if d.result.ErrorCode == 0 {
+			r.conn.Begin() // Each partition gets its own timeout.
+		}
+		return d.result.ErrorCode != kerr.TopicAuthorizationFailed.Code
+	})
+	if slices.Contains(permitted, true) { // Refusals are collected, so that they cost few ops.
 		r.server.broker.AuditLog().Sync()
 	}
 	return response

@@ -1,7 +1,9 @@
 package kafka
 
 import (
+	"cmp"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,17 +17,21 @@ import (
 
 func deleteGroups(r *request, q *kmsg.DeleteGroupsRequest) kmsg.Response {
 	s, a := r.readGroups(), new(kmsg.DeleteGroupsResponse)
-	for _, name := range q.Groups {
+	native := sync.OnceValue(s.native)
+	a.Groups = together(r, q.Groups, func(r *request, name string) kmsg.DeleteGroupsResponseGroup {
 		err := r.runOnGroup(name, func(h *groupHost) *kerr.Error { return groupErrors[h.Delete(r.session.Actor, r.conn.Address)] })
 		if err == kerr.GroupIDNotFound {
 			err = deleteShareGroup(r, name)
 		}
-		if err == kerr.GroupIDNotFound && len(s.native()[name]) > 0 {
-			err = deleteNativeGroups(r, s.view, s.native()[name])
+		if err == kerr.GroupIDNotFound && len(native()[name]) > 0 {
+			err = deleteNativeGroups(r, s.view, native()[name])
 		}
 		r.auditGroup(name, coordinator.Code(err))
-		a.Groups = append(a.Groups, kmsg.DeleteGroupsResponseGroup{Group: name, ErrorCode: coordinator.Code(err)})
-	}
+		if err == nil {
+			r.conn.Begin() // Each group gets its own timeout.
+		}
+		return kmsg.DeleteGroupsResponseGroup{Group: name, ErrorCode: coordinator.Code(err)}
+	})
 	return a
 }
 
@@ -41,20 +47,23 @@ func deleteNativeGroups(r *request, view *metadata.View, groups []*metadata.Cons
 	case slices.ContainsFunc(own, func(g *metadata.ConsumerGroup) bool { return g.MemberCount() > 0 }):
 		return kerr.NonEmptyGroup
 	}
-	for _, g := range own {
-		group := schema.GroupRequest{Stream: galgo.NumericID(g.Stream), Topic: galgo.NumericID(g.Topic), Group: galgo.NamedID(g.Name)}
-		code := r.editor().Change(schema.OperationDeleteConsumerGroup, group)
-		switch {
-		case code == galgo.CodeUnauthorized:
-			return kerr.GroupAuthorizationFailed
-		case code == metadata.GroupInUse:
-			return kerr.NonEmptyGroup
-		case code.Retriable():
-			r.outcome = code
-			return kerr.CoordinatorNotAvailable
-		case code != galgo.CodeOK: // It, or its topic, has just been deleted.
-			return kerr.GroupIDNotFound
-		}
+	return cmp.Or(together(r, own, deleteNativeGroup)...)
+}
+
+func deleteNativeGroup(r *request, g *metadata.ConsumerGroup) *kerr.Error {
+	group := schema.GroupRequest{Stream: galgo.NumericID(g.Stream), Topic: galgo.NumericID(g.Topic), Group: galgo.NamedID(g.Name)}
+	code := r.editor().Change(schema.OperationDeleteConsumerGroup, group)
+	switch {
+	case code == galgo.CodeUnauthorized:
+		return kerr.GroupAuthorizationFailed
+	case code == metadata.GroupInUse:
+		return kerr.NonEmptyGroup
+	case code.Retriable():
+		r.outcome = code
+		return kerr.CoordinatorNotAvailable
+	case code != galgo.CodeOK: // It, or its topic, has just been deleted.
+		return kerr.GroupIDNotFound
 	}
+	r.conn.Begin()
 	return nil
 }

@@ -43,47 +43,77 @@ func searchesByTime(t kmsg.ListOffsetsRequestTopic) bool {
 	})
 }
 
+// listedTogether is how many partitions of a request are open at a time.
+const listedTogether = 1024
+
+// offsetLookup is one partition of a request.
+type offsetLookup struct {
+	name   partitionName
+	time   int64
+	result *kmsg.ListOffsetsResponseTopicPartition
+}
+
+func (l *offsetLookup) finish(at timedOffset, errorCode int16) {
+	*l.result = kmsg.ListOffsetsResponseTopicPartition{Partition: l.name.index, ErrorCode: errorCode, Offset: at.offset, Timestamp: at.time, LeaderEpoch: leaderEpoch}
+}
+
 func listEachOffset(r *request, q *kmsg.ListOffsetsRequest) kmsg.Response {
 	response := kmsg.NewPtrListOffsetsResponse()
-	type place struct{ topic, partition int }
-	var all []place
-	for i, t := range q.Topics {
-		response.Topics = append(response.Topics, kmsg.ListOffsetsResponseTopic{Topic: t.Topic, Partitions: make([]kmsg.ListOffsetsResponseTopicPartition, len(t.Partitions))})
-		for j := range t.Partitions {
-			all = append(all, place{i, j})
+	var all []offsetLookup
+	for _, t := range q.Topics {
+		results := make([]kmsg.ListOffsetsResponseTopicPartition, len(t.Partitions))
+		for j, p := range t.Partitions {
+			all = append(all, offsetLookup{partitionName{topic: t.Topic, index: p.Partition}, p.Timestamp, &results[j]})
 		}
+		response.Topics = append(response.Topics, kmsg.ListOffsetsResponseTopic{Topic: t.Topic, Partitions: results})
 	}
-	r.conn.Fetcher().Overlap(r.ctx, len(all), func(n int) galgo.Code {
-		i, j := all[n].topic, all[n].partition
-		p := &q.Topics[i].Partitions[j]
-		at, code := r.listOffset(partitionName{topic: q.Topics[i].Topic, index: p.Partition}, p.Timestamp, q.IsolationLevel != readCommitted)
-		response.Topics[i].Partitions[j] = kmsg.ListOffsetsResponseTopicPartition{
-			Partition: p.Partition, ErrorCode: code, Offset: at.offset, Timestamp: at.time, LeaderEpoch: leaderEpoch,
-		}
-		return galgo.CodeOK
-	})
+	for some := range slices.Chunk(all, listedTogether) {
+		r.listTogether(some, q.IsolationLevel != readCommitted)
+	}
 	if isFromMirror(&q.UnknownTags) {
 		addEnds(r, q, response)
 	}
 	return response
 }
 
-func (r *request) listOffset(n partitionName, time int64, uncommitted bool) (timedOffset, int16) {
-	if from, known := listFrom[time]; time < 0 && (!known || r.version < from) {
-		return notFound, kerr.UnsupportedVersion.Code
-	}
-	if isOffsetsTopic(r, n.topic, n.id) {
-		return listOffsetsTopic(r, n.index, time)
-	}
-	l, errorCode := r.describeLog(n)
-	if errorCode != 0 {
-		return notFound, errorCode
-	}
+func (r *request) listTogether(all []offsetLookup, uncommitted bool) {
+	opened, logs := make([]partitionLog, 0, len(all)), make([]*fetch.Log, 0, len(all))
+	all = slices.DeleteFunc(all, func(lookup offsetLookup) bool {
+		from, isSpecial := listFrom[lookup.time]
+		switch {
+		case lookup.time < 0 && (!isSpecial || r.version < from):
+			lookup.finish(notFound, kerr.UnsupportedVersion.Code)
+			return true
+		case isOffsetsTopic(r, lookup.name.topic, lookup.name.id):
+			lookup.finish(listOffsetsTopic(r, lookup.name.index, lookup.time))
+			return true
+		}
+		l, errorCode := r.describeLog(lookup.name)
+		if errorCode != 0 {
+			lookup.finish(notFound, errorCode)
+			return true
+		}
+		opened = append(opened, l)
+		logs = append(logs, &opened[len(opened)-1].Log)
+		return false
+	})
+	spans := r.conn.Fetcher().PrimarySpans(r.ctx, logs)
+	r.conn.Fetcher().Overlap(r.ctx, len(all), func(i int) galgo.Code {
+		all[i].finish(r.listOffset(&opened[i], spans[i], all[i].time, uncommitted))
+		return galgo.CodeOK
+	})
+}
+
+// listOffset takes the result of fetch.Fetcher.PrimarySpans for its partition.
+func (r *request) listOffset(l *partitionLog, ofPrimary *fetch.Span, time int64, uncommitted bool) (_ timedOffset, errorCode int16) {
+	var span fetch.Span
 	read := r.span
-	if !r.conn.Fetcher().IsPrimary(r.ctx, &l.Log) { // A client that reads up to the end offset must get all acknowledged records.
+	if ofPrimary != nil {
+		span = *ofPrimary
+	} else { // A client that reads up to the end offset must get all acknowledged records.
 		read = r.confirmedSpan
+		span, errorCode = read(l)
 	}
-	span, errorCode := read(&l)
 	// A fetch may have returned a commit whose end this replica lacks, and the stable offset must not be below those records.
 	if errorCode == 0 && span.Beyond.Unstable > 0 && !uncommitted && time != listStart && time != listLocalStart {
 		code := galgo.CodeTransientNotAccepted
@@ -91,7 +121,7 @@ func (r *request) listOffset(n partitionName, time int64, uncommitted bool) (tim
 			code = broker.AwaitCommits(r.ctx, r.conn, l.Group())
 		}
 		if errorCode = r.readCode(code); errorCode == 0 {
-			span, errorCode = read(&l)
+			span, errorCode = read(l)
 		}
 	}
 	switch {

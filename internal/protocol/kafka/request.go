@@ -38,6 +38,7 @@ type request struct {
 	production       *production // nil unless it is a Produce request
 	committing       *committing // nil unless it is an OffsetCommit
 	exclusive        bool        // see handle
+	isFork           bool        // see together
 	flight           flight
 	encoded          func(frame []byte) (_ net.Buffers, held int) // if set, it returns what is written for the encoded response, and its memory
 	spooled          *spool.File                                  // the response, if it is oversize
