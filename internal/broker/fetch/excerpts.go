@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/message/batch"
 )
 
 const (
 	// All excerpts may hold 1/excerptsFraction of the memory budget, and those of one reader half of that.
 	excerptsFraction = 8
 	excerptBytesMax  = 256 << 10
+	// excerptsPerLog is how many readers of one partition can have an excerpt.
+	excerptsPerLog = 16
 	// excerptTTL is how long an excerpt serves the next pages of a read. Use does not extend it, because a compaction removes messages
 	// before its pass ends.
 	excerptTTL = 30 * time.Second
@@ -24,8 +25,8 @@ const (
 	messageBytes = 128
 )
 
-// excerpts keeps the next messages of the partitions for which a merge had to wait. The cache of cold reads may not have room
-// for a whole block of each, and then every round and every page would load them all again.
+// excerpts keeps the messages that a round has loaded but not visited. Otherwise every round and every page would read a whole
+// batch of each partition again, or even a block from the object store.
 type excerpts struct {
 	cfg *Config
 
@@ -46,36 +47,53 @@ type excerpt struct {
 	messages []galgo.Message
 	bytes    int64
 
-	madeAt time.Time
+	madeAt  time.Time
+	element *list.Element
 }
 
 func (x *excerpts) size() int64 { return x.cfg.Memory.Size() / excerptsFraction }
 
 // share returns the bytes for each partition of a merge.
 func (x *excerpts) share(partitions int) int {
-	return int(min(x.size()/2/int64(partitions), excerptBytesMax))
+	return int(min(max(x.size()/2/int64(partitions), windowMin), excerptBytesMax))
 }
 
-// add copies a window that was read from a mark, if there is memory to spare.
-func (x *excerpts) add(log excerptLog, mark uint64, w *window) {
-	n := len(w.messages)
-	if n < 2 {
-		return
+// newExcerpt copies about bytes of the messages that follow a mark, which are given in reading order.
+func newExcerpt(log excerptLog, mark uint64, messages []galgo.Message, bytes int) *excerpt {
+	n, size := 0, 0
+	for n < len(messages) && size+n*messageBytes < bytes {
+		n, size = n+1, size+len(messages[n].Payload)+len(messages[n].UserHeaders)
 	}
-	e := &excerpt{log: log, from: min(mark, w.messages[0].Offset), to: max(mark, w.messages[n-1].Offset+1), bytes: int64(len(w.records) + n*messageBytes)}
-	e.messages = make([]galgo.Message, 0, n)
-	for b := range batch.All(slices.Clone(w.records)) {
-		e.messages = batch.AppendMessages(e.messages, b)
+	e := &excerpt{log: log, messages: slices.Clone(messages[:n]), bytes: int64(size + n*messageBytes)}
+	copies := make([]byte, 0, size)
+	keep := func(b []byte) []byte {
+		copies = append(copies, b...)
+		return slices.Clip(copies[len(copies)-len(b):])
 	}
+	for i := range e.messages {
+		m := &e.messages[i]
+		m.Payload, m.UserHeaders = keep(m.Payload), keep(m.UserHeaders)
+	}
+	if e.messages[0].Offset < mark {
+		slices.Reverse(e.messages)
+	}
+	e.from, e.to = min(mark, e.messages[0].Offset), max(mark, e.messages[n-1].Offset+1)
+	return e
+}
+
+// add keeps an excerpt if there is memory to spare.
+func (x *excerpts) add(e *excerpt) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	if len(x.byLog[e.log]) == excerptsPerLog {
+		x.remove(x.byLog[e.log][0])
+	}
 	x.removeWhile(func(*excerpt) bool { return x.bytes+e.bytes > x.size() })
 	if e.bytes > x.size() || !x.cfg.Memory.TryAcquire(e.bytes) {
 		return
 	}
-	e.madeAt = x.cfg.Clock.Now()
-	x.byAge.PushBack(e)
-	x.byLog[log], x.bytes = append(x.byLog[log], e), x.bytes+e.bytes
+	e.madeAt, e.element = x.cfg.Clock.Now(), x.byAge.PushBack(e)
+	x.byLog[e.log], x.bytes = append(x.byLog[e.log], e), x.bytes+e.bytes
 	if !x.checking {
 		x.checking = true
 		x.cfg.Clock.AfterFunc(excerptCheckInterval, x.check)
@@ -110,13 +128,18 @@ func (x *excerpts) check() {
 
 func (x *excerpts) removeWhile(unwanted func(oldest *excerpt) bool) {
 	for x.byAge.Len() > 0 && unwanted(x.byAge.Front().Value.(*excerpt)) {
-		e := x.byAge.Remove(x.byAge.Front()).(*excerpt)
-		if x.byLog[e.log] = slices.DeleteFunc(x.byLog[e.log], func(other *excerpt) bool { return other == e }); len(x.byLog[e.log]) == 0 {
-			delete(x.byLog, e.log)
-		}
-		x.bytes -= e.bytes
-		x.cfg.Memory.Release(e.bytes)
+		x.remove(x.byAge.Front().Value.(*excerpt))
 	}
+}
+
+func (x *excerpts) remove(e *excerpt) {
+	x.byAge.Remove(e.element)
+	x.byLog[e.log] = slices.DeleteFunc(x.byLog[e.log], func(other *excerpt) bool { return other == e })
+	if len(x.byLog[e.log]) == 0 {
+		delete(x.byLog, e.log)
+	}
+	x.bytes -= e.bytes
+	x.cfg.Memory.Release(e.bytes)
 }
 
 // index returns the number of messages below an offset.

@@ -57,7 +57,7 @@ type Reading struct {
 }
 
 // Reader merges the partitions of a topic by time, without a consumer. It reads in rounds, and
-// holds no messages between them. It is not safe for concurrent use.
+// holds no messages between them; the node may keep some as excerpts. It is not safe for concurrent use.
 type Reader struct {
 	reading Reading
 	all     *Readers
@@ -86,9 +86,10 @@ type cursor struct {
 
 	stop *uint64 // the offset for Reading.Until
 
-	nextTime uint64  // of the next message; 0 if it is not known
-	window   *window // during a round
-	cold     bool    // its last read has lacked messages from the object store
+	nextTime  uint64  // of the next message; 0 if it is not known
+	window    *window // during a round
+	continues bool    // it has been read before, so more is likely to be wanted
+	cold      bool    // its last read has lacked messages from the object store
 
 	watched atomic.Bool
 	unwatch func()
@@ -133,7 +134,7 @@ func (r *Reader) resumedCursor(t *metadata.Topic, m Mark) *cursor {
 		return &cursor{Mark: Mark{Partition: m.Partition}} // It has no group, so follow replaces it and reports the gap.
 	}
 	f, _ := r.fetcher.backend.Stats(m.Group)
-	return &cursor{Mark: m, end: f.EndOffset, arrived: math.MaxUint64}
+	return &cursor{Mark: m, end: f.EndOffset, arrived: math.MaxUint64, continues: true}
 }
 
 func (r *Reader) topic(view *metadata.View) (*metadata.Topic, galgo.Code) {

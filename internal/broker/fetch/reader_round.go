@@ -26,6 +26,7 @@ type window struct {
 	records  []byte
 	messages []galgo.Message
 	next     int
+	log      excerptLog
 	// tooLong is the size of a message that does not fit into the round. The window then holds only
 	// its offset and time.
 	tooLong int
@@ -135,32 +136,61 @@ func (o *round) run(visit Visit) (code galgo.Code) {
 	}()
 	quota := max(o.capacity/len(o.cursors), windowMin)
 	for _, l := range o.cursors {
-		if l.nextTime == 0 && o.mayHaveMessages(l) {
-			if failure := o.load(l, quota); l.cold {
-				code = failure // The loads of the other partitions begin too.
-			} else if failure != galgo.CodeOK {
-				return failure
-			}
-			if o.held > o.capacity {
-				o.drop(l) // The time of its next message is enough for the merge.
-			}
+		if l.nextTime > 0 || !o.mayHaveMessages(l) || o.takeTimeFromExcerpt(l) {
+			continue
+		}
+		failure := o.load(l, quota)
+		if l.cold {
+			code = failure // The loads of the other partitions begin too.
+		} else if failure != galgo.CodeOK {
+			return failure
+		}
+		if o.held > o.capacity {
+			o.drop(l) // The time of its next message is enough for the merge.
 		}
 	}
 	for l := o.earliest(); l != nil && code == galgo.CodeOK; l = o.earliest() {
 		switch w := l.window; {
 		case w == nil:
 			code = o.load(l, quota)
-		case !o.visitNext(l, visit):
+			continue
+		case !o.visitBatch(l, visit):
 			return galgo.CodeOK
 		case w.next == len(w.messages) && o.left(l) > 0:
 			// Windows grow; otherwise each long batch would be read from disk many times.
 			code = o.load(l, min(max(quota, 2*len(w.records)), o.capacity))
-			if o.held > 2*o.capacity {
-				o.drop(l)
-			}
+		}
+		if o.held > 2*o.capacity {
+			o.drop(l)
 		}
 	}
 	return code
+}
+
+// takeTimeFromExcerpt spares a partition any read until its turn. If that message has been deleted since, the turn only comes
+// too early, and the load finds that out.
+func (o *round) takeTimeFromExcerpt(l *cursor) bool {
+	f, _ := o.fetcher.backend.Stats(l.Group)
+	e := o.all.excerpts.find(excerptLog{l.Group, l.Generation, f.CleanedAt}, l.Offset, o.reading.Backward)
+	if e == nil {
+		return false
+	}
+	next := e.next(Span{First: f.FirstOffset, End: l.limit()}, l.Offset, 1, o.reading.Backward)
+	if len(next) == 0 || l.Offset < f.FirstOffset {
+		return false
+	}
+	l.nextTime, l.first = next[0].ServerTimestamp, max(l.first, f.FirstOffset)
+	return true
+}
+
+// visitBatch visits the next messages of a cursor that have one time, and reports whether the round continues.
+func (o *round) visitBatch(l *cursor, visit Visit) bool {
+	for time := l.nextTime; l.nextTime == time; {
+		if !o.visitNext(l, visit) {
+			return false
+		}
+	}
+	return true
 }
 
 // earliest returns the cursor whose message is next in reading order, or nil.
@@ -200,10 +230,10 @@ func (o *round) visitNext(l *cursor, visit Visit) bool {
 func (o *round) load(l *cursor, bytes int) galgo.Code {
 	l.nextTime = 0
 	f, _ := o.fetcher.backend.Stats(l.Group)
-	count, keep := o.count, l.cold && len(o.cursors) > 1
-	if keep {
+	count := o.count
+	if l.continues || l.cold && len(o.cursors) > 1 { // What this round leaves becomes an excerpt for the next.
 		share := min(o.all.excerpts.share(len(o.cursors)), o.capacity)
-		count, bytes = uint32(int64(share)/(f.MeanSize()+messageBytes))+1, max(share, windowMin)
+		count, bytes = max(count, uint32(int64(share)/(f.MeanSize()+messageBytes))+1), max(bytes, share)
 	}
 	// A poll returns the oldest of the messages that it selects. To read backwards, estimate how many
 	// messages fit, and halve that until the poll reaches the mark.
@@ -213,20 +243,16 @@ func (o *round) load(l *cursor, bytes int) galgo.Code {
 		if o.reading.Backward {
 			request.Strategy, request.Below, request.Count = galgo.FromLast(), l.Offset, uint32(min(max(back, 1), o.left(l)))
 		}
-		log := excerptLog{l.Group, l.Generation, f.CleanedAt}
-		e, short, code := o.readWindow(l, request, o.all.excerpts.find(log, l.Offset, o.reading.Backward))
+		e, short, code := o.readWindow(l, request, excerptLog{l.Group, l.Generation, f.CleanedAt})
 		if code != galgo.CodeOK {
 			return code
 		}
 		if e.Generation < l.Generation || o.reading.Backward && e.Generation == l.Generation && e.End < l.Offset {
 			return galgo.CodeTransientNotAccepted // The mark comes from a node that is ahead of this one.
 		}
-		l.arrived = f.Arrived
+		l.arrived, l.continues = f.Arrived, true
 		purged := e.Generation > l.Generation
 		o.passGap(l, e, f.IntactFrom(e.First))
-		if keep && !purged && !short && len(l.window.records) > 0 {
-			o.all.excerpts.add(log, l.Offset, l.window)
-		}
 		if o.left(l) == 0 || !purged && !short && o.begins(l) {
 			return galgo.CodeOK
 		}
@@ -236,15 +262,16 @@ func (o *round) load(l *cursor, bytes int) galgo.Code {
 	}
 }
 
-// readWindow replaces the window of a cursor, from an excerpt unless that is nil. short says that a backward read has not
+// readWindow replaces the window of a cursor, from an excerpt if there is one. short says that a backward read has not
 // reached the mark.
-func (o *round) readWindow(l *cursor, request backend.PollRequest, kept *excerpt) (span Span, short bool, code galgo.Code) {
+func (o *round) readWindow(l *cursor, request backend.PollRequest, log excerptLog) (span Span, short bool, code galgo.Code) {
 	o.drop(l)
-	w := windows.Get().(*window)
+	w, kept := windows.Get().(*window), o.all.excerpts.find(log, l.Offset, o.reading.Backward)
+	w.log = log
 	code, l.cold = o.fetcher.RetryCold(o.ctx, 0, func() (code galgo.Code) {
 		if kept != nil { // Only the partition knows what has been deleted since.
 			_, span, code = o.fetcher.Peek(o.ctx, l.partition, galgo.FromFirst(), false)
-			w.messages = append(w.messages, kept.next(span, l.Offset, int(min(request.Count, uint32(request.Bytes/messageBytes+1))), o.reading.Backward)...)
+			w.messages = append(w.messages, kept.next(span, l.Offset, int(min(o.count, uint32(request.Bytes/messageBytes+1))), o.reading.Backward)...)
 			return code
 		}
 		span, code = o.fetcher.scan(o.ctx, l.partition, request, 0, func(m *Messages) {
@@ -294,12 +321,17 @@ func (r *Reader) begins(l *cursor) bool {
 	return true
 }
 
+// drop frees the window of a cursor. What was read for it and has not been visited is kept as an excerpt.
 func (o *round) drop(l *cursor) {
 	w := l.window
 	if w == nil {
 		return
 	}
 	l.window, o.held = nil, o.held-len(w.records)
+	share := o.all.excerpts.share(len(o.cursors))
+	if l.nextTime > 0 && len(w.records) > 0 && len(w.messages[w.next].Payload) < share {
+		o.all.excerpts.add(newExcerpt(w.log, l.Offset, w.messages[w.next:], share))
+	}
 	if cap(w.records) <= pooledWindowMax {
 		clear(w.messages)
 		*w = window{records: w.records[:0], messages: w.messages[:0]}

@@ -2,20 +2,21 @@ package fetch
 
 import (
 	"context"
+	"runtime"
+	"runtime/metrics"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
 	"galgo/internal/broker/limits"
-	"galgo/internal/sys/clock"
 )
 
 const (
 	// All Readers together may hold 1/readersFraction of the memory budget, so that clients which
 	// do not read their responses leave memory for producers.
 	readersFraction = 4
-	// After each round, searches pause for searchRest times its duration. Together they use at most
-	// a quarter of one CPU.
+	// Searches run on at most half of the CPUs. While other work waits for one, a search keeps its turn after a round, and
+	// rests for searchRest times the duration of that.
 	searchRest    = 3
 	searchRestMax = time.Second
 )
@@ -26,8 +27,8 @@ type Readers struct {
 	pool     *limits.MemoryPool
 	excerpts *excerpts
 
-	turn   *semaphore.Weighted // one search runs at a time
-	rested time.Time           // when the next search may run; guarded by turn
+	turn   *semaphore.Weighted
+	isBusy func() bool
 	// Only one search of a user waits for the turn, so users take turns however many searches each has.
 	users *limits.PerUser
 }
@@ -36,7 +37,15 @@ type Readers struct {
 func (s *Service) NewReaders() *Readers {
 	quota := s.cfg.Limits.NewMemoryPool("http_reader_memory", s.cfg.Memory.Size()/readersFraction)
 	kept := &excerpts{cfg: &s.cfg, byLog: map[excerptLog][]*excerpt{}}
-	return &Readers{cfg: &s.cfg, pool: quota, excerpts: kept, turn: semaphore.NewWeighted(1), users: limits.NewPerUser(1)}
+	turn := semaphore.NewWeighted(int64(max(runtime.GOMAXPROCS(0)/2, 1)))
+	return &Readers{cfg: &s.cfg, pool: quota, excerpts: kept, turn: turn, isBusy: goroutinesWait, users: limits.NewPerUser(1)}
+}
+
+// goroutinesWait reports whether any goroutine of the process is waiting for a CPU.
+func goroutinesWait() bool {
+	sample := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64() > 0
 }
 
 // acquire takes the memory for a round of wanted bytes. When memory is short the capacity is smaller, but never below
@@ -65,10 +74,6 @@ func (rs *Readers) paced(ctx context.Context, user uint32, round func(*searchTur
 	if !rs.turn.TryAcquire(1) && !rs.awaitTurn(ctx, user) {
 		return
 	}
-	if !clock.Sleep(ctx, rs.cfg.Clock, rs.rested.Sub(rs.cfg.Clock.Now())) {
-		rs.turn.Release(1)
-		return
-	}
 	turn := &searchTurn{all: rs, begun: rs.cfg.Clock.Now()}
 	defer turn.end()
 	round(turn)
@@ -95,9 +100,13 @@ func (t *searchTurn) end() {
 	if t == nil || t.ended {
 		return
 	}
-	now := t.all.cfg.Clock.Now()
-	t.ended, t.all.rested = true, now.Add(min(searchRest*now.Sub(t.begun), searchRestMax))
-	t.all.turn.Release(1)
+	rs := t.all
+	t.ended = true
+	if rs.isBusy() {
+		rs.cfg.Clock.AfterFunc(min(searchRest*rs.cfg.Clock.Now().Sub(t.begun), searchRestMax), func() { rs.turn.Release(1) })
+	} else {
+		rs.turn.Release(1)
+	}
 }
 
 // EndTurn lets other searches run. A Visit calls it before it waits for something that takes no CPU, and its round then

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -13,7 +14,7 @@ import (
 )
 
 func TestASearchThatWaitsLetsOthersRun(t *testing.T) {
-	rs := &Readers{cfg: &Config{Clock: clock.System{}}, turn: semaphore.NewWeighted(1), users: limits.NewPerUser(1)}
+	rs := &Readers{cfg: &Config{Clock: clock.System{}}, turn: semaphore.NewWeighted(1), isBusy: func() bool { return false }, users: limits.NewPerUser(1)}
 	ran := false
 	rs.paced(t.Context(), 0, func(turn *searchTurn) {
 		if rs.turn.TryAcquire(1) {
@@ -32,7 +33,7 @@ func TestASearchThatWaitsLetsOthersRun(t *testing.T) {
 func TestUsersTakeTurnsAtSearching(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := &Config{Clock: clock.System{}, Limits: limits.New(slog.New(slog.DiscardHandler), clock.System{})}
-		rs := &Readers{cfg: cfg, turn: semaphore.NewWeighted(1), users: limits.NewPerUser(1)}
+		rs := &Readers{cfg: cfg, turn: semaphore.NewWeighted(1), isBusy: func() bool { return false }, users: limits.NewPerUser(1)}
 		var order []uint32
 		rs.paced(t.Context(), 1, func(*searchTurn) {
 			for _, user := range []uint32{1, 1, 1, 2} {
@@ -44,4 +45,20 @@ func TestUsersTakeTurnsAtSearching(t *testing.T) {
 			t.Errorf("the users have searched in the order %v", order)
 		}
 	})
+}
+
+func TestSearchesRestOnlyWhileOtherWorkWaits(t *testing.T) {
+	for isBusy, want := range map[bool]time.Duration{false: 10 * time.Millisecond, true: 37 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			cfg := &Config{Clock: clock.System{}, Limits: limits.New(slog.New(slog.DiscardHandler), clock.System{})}
+			rs := &Readers{cfg: cfg, turn: semaphore.NewWeighted(1), isBusy: func() bool { return isBusy }, users: limits.NewPerUser(1)}
+			began := time.Now()
+			for range 10 {
+				rs.paced(t.Context(), 1, func(*searchTurn) { time.Sleep(time.Millisecond) })
+			}
+			if time.Since(began) != want {
+				t.Errorf("busy %t: ten rounds of 1 ms take %v, want %v", isBusy, time.Since(began), want)
+			}
+		})
+	}
 }
