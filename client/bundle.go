@@ -34,7 +34,7 @@ type bundler struct {
 	flushing bool
 
 	// The result of the last probe for bundle support, and the number of its connection.
-	supported  bool
+	abilities  wire.Abilities
 	connection uint64
 }
 
@@ -44,6 +44,18 @@ type queuedOp struct {
 	done      chan opResult // capacity 1; written with the mutex held
 	inFlight  *inFlight     // nil while the operation is queued
 	abandoned bool          // the caller has stopped waiting
+	retries   bool          // a bundle has refused it for now, so it goes alone, and is retried like any request
+}
+
+// needs returns the ability with which a server takes the operation in a bundle. Only those with the same share one.
+func (r *queuedOp) needs() wire.Abilities {
+	switch {
+	case r.retries:
+		return 0
+	case schema.Operation(r.call.header.Operation).ChangesMembers():
+		return wire.AbilityBundledMembers
+	}
+	return wire.AbilityBundles
 }
 
 // opResult ends the wait of a queuedOp.
@@ -108,13 +120,13 @@ func (b *bundler) probeSupport() {
 	if b.connection == connection {
 		return
 	}
-	b.supported, b.connection = false, connection
+	b.abilities, b.connection = 0, connection
 	go func() {
-		abilities, err := b.calls.abilities(context.Background())
+		abilities, _ := b.calls.abilities(context.Background()) // A server that refuses the call has none.
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		if b.connection == connection {
-			b.supported = err == nil && abilities&wire.AbilityBundles != 0
+			b.abilities = abilities
 		}
 	}()
 }
@@ -198,19 +210,31 @@ func (b *bundler) nextRequest(cancel context.CancelFunc) (k *call, ops []*queued
 	return k, ops, true
 }
 
-// next returns the longest prefix of the queue that fits into a bundle.
+// next moves the operations that can share a bundle with the first to the front of the queue, and returns those that fit.
 func (b *bundler) next() (parts schema.Bundle) {
-	if !b.supported {
+	needed := b.waiting[0].needs()
+	if b.abilities&needed == 0 {
 		return nil
 	}
+	var alike, others []*queuedOp
+	for _, r := range b.waiting {
+		if r.needs() == needed {
+			alike = append(alike, r)
+		} else {
+			others = append(others, r)
+		}
+	}
 	bytes := 0
-	for _, r := range b.waiting[:min(len(b.waiting), schema.BundleMax)] {
+	for _, r := range alike[:min(len(alike), schema.BundleMax)] {
 		body := r.call.frame[wire.HeaderSize:]
 		bytes += len(body)
 		if bytes > bundleBytesMax {
 			break
 		}
 		parts = append(parts, schema.Part{Operation: schema.Operation(r.call.header.Operation), Body: body})
+	}
+	if len(others) > 0 { // They go before the rest, so that no kind keeps the other waiting.
+		b.waiting = slices.Concat(alike[:len(parts)], others, alike[len(parts):])
 	}
 	return parts
 }
@@ -233,6 +257,8 @@ func (b *bundler) complete(ops []*queuedOp, payload []byte, err error) {
 			r.done <- opResult{err: failedInBundle(r.call, err)}
 		case i >= len(results):
 			again = append(again, r)
+		case results[i].Code == galgo.CodeTransientNotAccepted:
+			r.retries, again = true, append(again, r)
 		case results[i].Code != galgo.CodeOK:
 			r.done <- opResult{err: &Error{Call: r.call.name, Err: r.call.explainDenial(wire.Rejection(results[i].Code))}}
 		default:

@@ -49,8 +49,10 @@ type call struct {
 	header wire.RequestHeader // without session and number
 	frame  []byte             // space for the header, then the body
 	rule   retryRule
-	reply  []byte        // a buffer for the response, used if it is large enough
-	done   chan response // capacity 1: the result of the attempt
+	reply  []byte // a buffer for the response, used if it is large enough
+	// replies, unless it is nil, has that buffer, which the caller may put back.
+	replies *framePool
+	done    chan response // capacity 1: the result of the attempt
 	// detached marks a heartbeat. No caller waits for it, and it does not count towards
 	// WithMaxInFlight.
 	detached bool

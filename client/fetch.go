@@ -56,15 +56,20 @@ func waitOf(c *Client) time.Duration {
 
 // newFetch completes a request with its limits, and returns its call. The request may have a lower limit of bytes.
 func newFetch(c *Client, command wire.Command, r *wire.FetchRequest, wait time.Duration) *call {
-	bytes := uint32(max(min(cmp.Or(int(r.Wait.MaxBytes), fetchBytes), int(c.calls.frameMax))-fetchOverhead(len(r.Targets)), wire.DeferredBytesMin))
-	µs := uint64(wait.Microseconds())
-	r.Count, r.Wait = fetchBytes, wire.Wait{For: µs, TimeLeft: µs + wire.ReplyMargin, MinCount: 1, MaxBytes: bytes}
+	r.Count, r.Wait = fetchBytes, fetchWaitOf(c, wait, cmp.Or(int(r.Wait.MaxBytes), fetchBytes), len(r.Targets))
 	for i := range r.Targets {
-		r.Targets[i].MaxBytes = bytes
+		r.Targets[i].MaxBytes = r.Wait.MaxBytes
 	}
 	k := c.calls.newCall("fetch", command, r)
 	k.waits = wait > 0
 	return k
+}
+
+// fetchWaitOf returns the limits of a fetch whose response may have a number of bytes.
+func fetchWaitOf(c *Client, wait time.Duration, bytes, targets int) wire.Wait {
+	bytes = max(min(bytes, int(c.calls.frameMax))-fetchOverhead(targets), wire.DeferredBytesMin)
+	µs := uint64(wait.Microseconds())
+	return wire.Wait{For: µs, TimeLeft: µs + wire.ReplyMargin, MinCount: 1, MaxBytes: uint32(bytes)}
 }
 
 // fetchOverhead is the size of a response without its messages.

@@ -23,7 +23,7 @@ const (
 	responseTimeoutDefault = 30 * time.Second
 	retryBudgetDefault     = 30 * time.Second
 	heartbeatDefault       = 5 * time.Second
-	inFlightDefault        = 64
+	inFlightDefault        = 256
 	closeTimeout           = 2 * time.Second
 )
 
@@ -121,7 +121,7 @@ func WithRetryBudget(d time.Duration) Option { return func(o *options) { o.retry
 // disables pings, including those that detect an unresponsive server.
 func WithHeartbeat(d time.Duration) Option { return func(o *options) { o.heartbeat = d } }
 
-// WithMaxInFlight sets the maximum number of calls in flight, 1..InFlightMax; the default is 64.
+// WithMaxInFlight sets the maximum number of calls in flight, 1..InFlightMax; the default is 256.
 // Further calls block until one completes. At most SendsInFlightMax of the calls are produce
 // requests.
 func WithMaxInFlight(n int) Option { return func(o *options) { o.inFlight = n } }

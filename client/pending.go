@@ -164,10 +164,15 @@ func (p *pendingCalls) written(batch []*call, now time.Time) {
 func (p *pendingCalls) buffer(key callKey, n int) []byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if k := p.calls[key]; k != nil && n <= cap(k.reply) {
+	k := p.calls[key]
+	switch {
+	case k == nil:
+	case n <= cap(k.reply):
 		b := k.reply[:n]
 		k.reply = nil
 		return b
+	case k.replies != nil:
+		return k.replies.get(n)[:n]
 	}
 	return make([]byte, n)
 }

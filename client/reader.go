@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/message/record"
 )
 
@@ -22,7 +23,7 @@ const maintainInterval = 500 * time.Millisecond
 var ErrReaderClosed = errors.New("client: reader closed")
 
 // Reader reads the records of one or more topics, alone or as a member of a consumer group. It returns those of each
-// partition in order. It waits at the server, fetches up to 4 MiB of each topic ahead, and retries through any outage. It
+// partition in order. It waits at the server, fetches up to 4 MiB ahead for each topic, or for each share of many topics, and retries through any outage. It
 // is not safe for concurrent use.
 //
 // A reader commits only records that are handled, so after a crash or a lost connection the group may get records again,
@@ -35,9 +36,15 @@ type Reader struct {
 	cfg    ReaderConfig
 	topics []*readerTopic
 
+	surveyed   adminapi.SurveyVersion
+	hasMatched bool // the first survey is over, so a topic that matches now is new
+	// The servers of these connections are of release 0.5.0, which has no survey and fetches each topic apart.
+	unsurveyedOn, apartOn uint64
+
 	ctx     context.Context // of the fetches
 	cancel  context.CancelFunc
 	running sync.WaitGroup
+	lanes   []*lane // nil after a change of the partitions
 	results chan *fetch
 	current *fetch // whose records are being returned; may be nil
 	lost    []*LostError
@@ -70,15 +77,13 @@ func NewReader(c *Client, cfg ReaderConfig) (*Reader, error) {
 		return nil, err
 	}
 	cfg.CommitInterval, cfg.Partitions = cmp.Or(cfg.CommitInterval, commitIntervalDefault), slices.Clone(cfg.Partitions)
-	r := &Reader{client: c, cfg: cfg, results: make(chan *fetch, len(cfg.Topics)), woken: make(chan struct{}, 1)}
+	r := &Reader{client: c, cfg: cfg, results: make(chan *fetch, lanesMax), woken: make(chan struct{}, 1)}
 	for _, name := range cfg.Topics {
-		if cfg.Group != "" {
-			if _, taken := c.readers.members.LoadOrStore(membership{name, cfg.Group}, true); taken {
-				r.forgetMemberships()
-				return nil, badOption("this client has a reader of %q in the group %q already: dial a client for each member", name, cfg.Group)
-			}
+		_, err := r.addTopic(name, cfg.Start)
+		if err != nil {
+			r.forgetMemberships()
+			return nil, err
 		}
-		r.topics = append(r.topics, &readerTopic{client: c, cfg: &r.cfg, given: name, partitions: map[uint32]*readerPartition{}, purges: map[uint32]uint64{}})
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.due.Store(true)
@@ -190,11 +195,17 @@ func (r *Reader) Commit(ctx context.Context) error {
 }
 
 func (r *Reader) commitAll(ctx context.Context) error {
-	var errs []error
-	for _, t := range r.topics {
-		errs = append(errs, t.commit(ctx, t.all()))
+	if r.cfg.Group == "" {
+		return nil
 	}
-	return cmp.Or(errs...)
+	return commitPartitions(ctx, r.allPartitions())
+}
+
+func (r *Reader) allPartitions() (all []*readerPartition) {
+	for _, t := range r.topics {
+		all = append(all, t.all()...)
+	}
+	return all
 }
 
 // prepare makes sure that the reader knows its partitions.
@@ -206,62 +217,6 @@ func (r *Reader) prepare(ctx context.Context) error {
 		return nil
 	}
 	return r.maintain(ctx)
-}
-
-// Lag returns how far the reader is behind in each of its partitions.
-func (r *Reader) Lag(ctx context.Context) (lags []PartitionLag, err error) {
-	if err := r.prepare(ctx); err != nil {
-		return nil, err
-	}
-	byTopic := make([][]PartitionLag, len(r.topics))
-	for k, t := range r.topics {
-		partitions := t.all()
-		found, err := t.locate(ctx, anonymous, targetsAt(idsOf(partitions), galgo.FromFirst()))
-		if err != nil {
-			return nil, err
-		}
-		for i, p := range partitions {
-			l, next := found[i], p.handled
-			if p == r.unhandled && !r.again {
-				next = r.offset + 1
-			}
-			if l.Incarnation != p.incarnation {
-				next = 0
-			}
-			byTopic[k] = append(byTopic[k], PartitionLag{p.name(), next, l.End, l.End - min(l.End, max(next, l.First))})
-		}
-	}
-	r.discountAllGaps(ctx, byTopic)
-	return slices.Concat(byTopic...), nil
-}
-
-// Seek moves the reader in some of its partitions, or in all if none is named. In a group the next commit stores the new
-// position.
-func (r *Reader) Seek(ctx context.Context, to Position, partitions ...TopicPartition) error {
-	if err := r.prepare(ctx); err != nil {
-		return err
-	}
-	for _, named := range partitions {
-		if !slices.ContainsFunc(r.topics, func(t *readerTopic) bool { return t.name == named.Topic && t.partitions[named.Partition] != nil }) {
-			return &Error{Call: "seek", Err: galgo.Errorf(galgo.CodePartitionNotFound, "partition %d of %q is not assigned to this reader", named.Partition, named.Topic)}
-		}
-	}
-	for _, t := range r.topics {
-		moved := slices.DeleteFunc(t.all(), func(p *readerPartition) bool { return len(partitions) > 0 && !slices.Contains(partitions, p.name()) })
-		found, err := t.locate(ctx, anonymous, targetsAt(idsOf(moved), to.strategy()))
-		if err != nil {
-			return err
-		}
-		offsets, err := t.offsetsOf(ctx, to, idsOf(moved), found)
-		if err != nil {
-			return err
-		}
-		for i, p := range moved {
-			r.drop(p)
-			t.begin(p.id, &found[i], offsets[i]).dirty = true
-		}
-	}
-	return nil
 }
 
 // Close commits the handled records unless ManualCommit is set, and leaves the group, whose other members then get the
@@ -276,17 +231,13 @@ func (r *Reader) Close(ctx context.Context) (err error) {
 		defer cancel()
 	}
 	r.maintaining = true
-	for _, t := range r.topics {
-		err = cmp.Or(err, r.revoke(ctx, t, t.all()))
-	}
+	err = r.revoke(ctx, r.allPartitions())
 	r.timer.Stop()
 	r.cancel()
 	r.running.Wait()
-	for _, t := range r.topics {
-		if t.joined {
-			err = cmp.Or(err, leaveGroup(ctx, r.client, t.key, t.group().ID))
-		}
-	}
+	err = cmp.Or(err, together(r.topicsThat(func(t *readerTopic) bool { return t.joined }), func(t *readerTopic) error {
+		return t.unlessGone(leaveGroup(ctx, r.client, t.key, t.group().ID))
+	}))
 	r.forgetMemberships()
 	return err
 }

@@ -18,105 +18,182 @@ func (r *Reader) maintain(ctx context.Context) (err error) {
 			r.due.Store(true)
 		}
 	}()
-	for _, t := range r.topics {
-		if err := t.open(ctx); err != nil {
+	for _, step := range [...]func(context.Context) error{r.openNamed, r.survey, r.reassign, r.resolveEnds, r.commitIfDue} {
+		err = step(ctx)
+		if err != nil {
 			return err
 		}
-		if err := r.reassign(ctx, t); err != nil {
-			return err
-		}
-		if err := t.resolveEnd(ctx); err != nil {
-			return err
-		}
-	}
-	if now := time.Now(); now.Sub(r.committedAt) >= r.cfg.CommitInterval {
-		if !r.cfg.ManualCommit {
-			if err := r.commitAll(ctx); err != nil {
-				return err
-			}
-		}
-		r.committedAt = now
 	}
 	r.timer.Reset(min(maintainInterval, r.cfg.CommitInterval))
 	return nil
 }
 
-func (r *Reader) reassign(ctx context.Context, t *readerTopic) error {
-	ids, member, err := t.assignment(ctx)
-	if err != nil {
-		return err
-	}
-	slices.Sort(ids)
-	revoked := slices.DeleteFunc(t.all(), func(p *readerPartition) bool {
-		_, kept := slices.BinarySearch(ids, p.id)
-		return kept
-	})
-	if err := r.revoke(ctx, t, revoked); err != nil {
-		return err
-	}
-	if err := t.release(ctx, idsOf(revoked)); err != nil {
-		return err
-	}
-	if !member {
-		if err := t.inspectGroup(ctx); err != nil {
-			return err
-		}
-		err := joinGroup(ctx, r.client, t.key, t.group().ID, true)
-		if t.joined = err == nil || OutcomeOf(err) != NotApplied; err != nil {
-			return err
-		}
-		if ids, _, err = t.assignment(ctx); err != nil {
-			return err
-		}
-	}
-	return r.assign(ctx, t, slices.DeleteFunc(ids, func(id uint32) bool { return t.partitions[id] != nil }))
+// openNamed finds the topics of the configuration, so that a survey knows their full names.
+func (r *Reader) openNamed(ctx context.Context) error {
+	return together(r.topicsThat(func(t *readerTopic) bool { return t.bounds == nil && !t.isGone }), func(t *readerTopic) error { return t.unlessGone(t.open(ctx)) })
 }
 
-// assignment returns the partitions to read. member is false if the reader has to join its group first.
-func (t *readerTopic) assignment(ctx context.Context) (ids []uint32, member bool, err error) {
-	switch {
-	case t.cfg.Group != "":
-		a, member, err := t.client.SyncConsumerGroup(ctx, t.key.stream, t.key.topic, t.group().ID)
-		return a.Partitions, member, err
-	case len(t.cfg.Partitions) > 0:
-		return slices.Clone(t.cfg.Partitions), true, nil
+func (r *Reader) topicsThat(is func(*readerTopic) bool) (some []*readerTopic) {
+	for _, t := range r.topics {
+		if is(t) {
+			some = append(some, t)
+		}
 	}
-	ref, err := t.client.FindTopicIn(ctx, t.key.stream, t.key.topic)
-	return idsBelow(ref.Partitions), true, err
+	return some
 }
 
-func (r *Reader) assign(ctx context.Context, t *readerTopic, ids []uint32) error {
-	if len(ids) == 0 {
+func (r *Reader) resolveEnds(ctx context.Context) error {
+	if !r.cfg.End.isTime() || now() < r.cfg.End.value {
 		return nil
 	}
-	found, err := t.locate(ctx, t.consumer(), targetsAt(ids, galgo.FromFirst()))
+	unended := r.topicsThat(func(t *readerTopic) bool { return !t.ended && !t.isGone })
+	if len(unended) > 0 {
+		r.dropLanes()
+	}
+	return together(unended, func(t *readerTopic) error { return t.unlessGone(t.resolveEnd(ctx)) })
+}
+
+func (r *Reader) commitIfDue(ctx context.Context) error {
+	now := time.Now()
+	if now.Sub(r.committedAt) < r.cfg.CommitInterval {
+		return nil
+	}
+	if !r.cfg.ManualCommit {
+		err := r.commitAll(ctx)
+		if err != nil {
+			return err
+		}
+	}
+	r.committedAt = now
+	return nil
+}
+
+// reassignment is the change of the partitions of one topic. Its requests run together with those of the other topics, and
+// the functions of the configuration are called in between.
+type reassignment struct {
+	*readerTopic
+	ids      []uint32 // that the reader is to have; after prepare, those that it lacks
+	isMember bool
+	revoked  []uint32
+	found    []wire.Location // of ids, after prepare
+}
+
+func (r *Reader) reassign(ctx context.Context) error {
+	var all []*reassignment
+	for _, t := range r.topicsThat(func(t *readerTopic) bool { return t.isStale }) {
+		all = append(all, &reassignment{readerTopic: t})
+	}
+	err := together(all, func(a *reassignment) error { return a.unlessGone(a.find(ctx)) })
+	if err != nil {
+		return err
+	}
+	var revoked []*readerPartition
+	for _, a := range all {
+		for _, p := range a.all() {
+			_, isKept := slices.BinarySearch(a.ids, p.id)
+			if !isKept || a.isGone {
+				revoked, a.revoked = append(revoked, p), append(a.revoked, p.id)
+			}
+		}
+	}
+	err = r.revoke(ctx, revoked)
 	if err == nil {
-		err = t.commitStarts(ctx, ids, found)
+		err = together(all, func(a *reassignment) error { return a.unlessGone(a.prepare(ctx)) })
 	}
 	if err != nil {
 		return err
 	}
-	names := make([]TopicPartition, len(ids))
-	for i, id := range ids {
-		l := &found[i]
-		if t.cfg.Group == "" { // The loss is that of the consumer whose id the reader borrows.
-			l.Lost = 0
-		}
-		next, configured := t.startIn(id, l)
-		p := t.begin(id, l, next)
-		p.dirty, names[i] = configured && next > l.End, p.name() // Such a start is committed once the partition reaches it.
-		if !configured && l.Purged() > 0 && t.purges[id] != l.Incarnation {
-			r.lost, t.purges[id] = append(r.lost, &LostError{TopicPartition: p.name(), Count: l.Purged(), Purged: true}), l.Incarnation
-		}
+	var assigned []TopicPartition
+	for _, a := range all {
+		assigned, a.isStale = append(assigned, r.assign(a)...), a.isGone
 	}
-	if r.cfg.OnAssigned != nil {
-		r.cfg.OnAssigned(names)
+	r.dropGone()
+	if r.cfg.OnAssigned != nil && len(assigned) > 0 {
+		r.cfg.OnAssigned(assigned)
 	}
 	return nil
 }
 
+// find asks for the partitions to read. isMember is false if the reader has to join its group first.
+func (a *reassignment) find(ctx context.Context) error {
+	if a.isGone {
+		return nil
+	}
+	err := a.open(ctx)
+	a.isMember = true
+	switch {
+	case err != nil:
+	case a.cfg.Group != "":
+		var assigned GroupAssignment
+		assigned, a.isMember, err = a.client.SyncConsumerGroup(ctx, a.key.stream, a.key.topic, a.group().ID)
+		a.ids = assigned.Partitions
+	case len(a.cfg.Partitions) > 0:
+		a.ids = slices.Clone(a.cfg.Partitions)
+	case a.surveyed.Name != "":
+		a.ids = idsBelow(a.surveyed.Partitions)
+	default:
+		var ref TopicRef
+		ref, err = a.client.FindTopicIn(ctx, a.key.stream, a.key.topic)
+		a.ids = idsBelow(ref.Partitions)
+	}
+	slices.Sort(a.ids)
+	return err
+}
+
+// prepare follows the revocations. It joins the group if necessary, and finds where the new partitions begin.
+func (a *reassignment) prepare(ctx context.Context) (err error) {
+	if a.isGone {
+		return nil
+	}
+	err = a.release(ctx, a.revoked)
+	if err == nil && !a.isMember {
+		err = a.join(ctx)
+	}
+	a.ids = slices.DeleteFunc(a.ids, func(id uint32) bool { return a.partitions[id] != nil })
+	if err == nil {
+		a.found, err = a.locate(ctx, a.consumer(), targetsAt(a.ids, galgo.FromFirst()))
+	}
+	if err != nil {
+		return err
+	}
+	return a.commitStarts(ctx, a.ids, a.found)
+}
+
+func (a *reassignment) join(ctx context.Context) error {
+	err := a.inspectGroup(ctx)
+	if err != nil {
+		return err
+	}
+	err = joinGroup(ctx, a.client, a.key, a.group().ID, true)
+	a.joined = err == nil || OutcomeOf(err) != NotApplied
+	if err != nil {
+		return err
+	}
+	return a.find(ctx)
+}
+
+// assign begins to read the new partitions of a topic, and returns them.
+func (r *Reader) assign(a *reassignment) (names []TopicPartition) {
+	if a.isGone {
+		return nil
+	}
+	for i, id := range a.ids {
+		l := &a.found[i]
+		if a.cfg.Group == "" { // The loss is that of the consumer whose id the reader borrows.
+			l.Lost = 0
+		}
+		next, configured := a.startIn(id, l)
+		p := r.begin(a.readerTopic, id, l, next)
+		p.dirty, names = configured && next > l.End, append(names, p.name()) // Such a start is committed once the partition reaches it.
+		if !configured && l.Purged() > 0 && a.purges[id] != l.Incarnation {
+			r.lost, a.purges[id] = append(r.lost, &LostError{TopicPartition: p.name(), Count: l.Purged(), Purged: true}), l.Incarnation
+		}
+	}
+	return names
+}
+
 // revoke gives up partitions, also if their last commit fails.
-func (r *Reader) revoke(ctx context.Context, t *readerTopic, partitions []*readerPartition) (err error) {
+func (r *Reader) revoke(ctx context.Context, partitions []*readerPartition) (err error) {
 	if len(partitions) == 0 {
 		return nil
 	}
@@ -131,10 +208,10 @@ func (r *Reader) revoke(ctx context.Context, t *readerTopic, partitions []*reade
 		r.again = again && r.unhandled != nil
 	}
 	for i, p := range partitions {
-		partitions[i] = t.partitions[p.id] // A seek replaces it.
+		partitions[i] = p.topic.partitions[p.id] // A seek replaces it.
 	}
 	if !r.cfg.ManualCommit {
-		err = t.commit(ctx, partitions)
+		err = commitPartitions(ctx, partitions)
 	}
 	for _, p := range partitions {
 		r.drop(p)
@@ -145,7 +222,7 @@ func (r *Reader) revoke(ctx context.Context, t *readerTopic, partitions []*reade
 // drop forgets a partition and the records that were fetched from it.
 func (r *Reader) drop(p *readerPartition) {
 	p.dropped = true
-	p.topic.cancelFetches()
+	r.dropLanes()
 	delete(p.topic.partitions, p.id)
 	if r.unhandled == p {
 		r.unhandled, r.again = nil, false

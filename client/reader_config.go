@@ -12,13 +12,17 @@ import (
 
 const commitIntervalDefault = time.Second
 
-// ReaderConfig configures a [Reader]. Only Topics is required.
+// ReaderConfig configures a [Reader]. Only Topics or Match is required.
 //
 // Its functions are called within the methods of the reader, on the goroutine that reads. They may call Commit, Lag and
 // Seek.
 type ReaderConfig struct {
 	// Topics are full names, such as "shop.orders".
 	Topics []string
+	// Match adds the topics that the user may poll and whose full names it accepts. Unless the reader has an End, that includes
+	// those which appear later, from their beginning. The reader drops such a topic without an error when it is deleted.
+	// One that the user may no longer poll is dropped too, but may fail a read first.
+	Match func(name string) bool
 	// Group is the consumer group whose members share the partitions. It is created in each topic that lacks it. Without
 	// a group the reader reads alone, and stores no offsets.
 	Group string
@@ -64,8 +68,8 @@ type ReaderConfig struct {
 
 func (c *ReaderConfig) check() error {
 	switch {
-	case len(c.Topics) == 0:
-		return badOption("the reader has no Topics")
+	case len(c.Topics) == 0 && c.Match == nil:
+		return badOption("the reader has no Topics, and no Match")
 	case hasDuplicates(c.Topics) || hasDuplicates(c.Partitions):
 		return badOption("the reader has a topic or a partition twice")
 	case c.Group != "" && len(c.Partitions) > 0:

@@ -13,10 +13,13 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// fetch reads partitions of one topic on a goroutine of its own, which changes nothing else. The reader applies the
+// fetch reads the partitions of a lane on a goroutine of its own, which changes nothing else. The reader applies the
 // result when it has returned all earlier records.
 type fetch struct {
-	topic   *readerTopic
+	client  *Client
+	cfg     *ReaderConfig
+	lane    *lane // not for its goroutine
+	isJoint bool
 	cancel  context.CancelFunc
 	delay   time.Duration // before a request that cannot wait at the server
 	backOff bool          // the last fetch has failed for some partition
@@ -32,7 +35,7 @@ type fetch struct {
 
 // fetchTarget is a copy of the position in a partition, and what was found there.
 type fetchTarget struct {
-	partition *readerPartition // only its id and incarnation may be read during the fetch
+	partition *readerPartition // only its id, its incarnation and the names of its topic may be read during the fetch
 	next, end uint64
 	bookmark  bookmark.Bookmark
 	checkedOn uint64
@@ -58,35 +61,50 @@ func (f *fetch) run(ctx context.Context) error {
 }
 
 func (f *fetch) fetch(ctx context.Context) error {
-	t, c, wait := f.topic, f.topic.client, waitOf(f.topic.client)
+	c, wait, send := f.client, waitOf(f.client), f.send
+	if f.isJoint {
+		send = f.sendJoint
+	}
 	for {
 		connection := c.calls.pending.connection()
-		r, err := f.request(ctx, connection)
-		if err == nil && (wait == 0 || len(r.Targets) == 0) {
+		asked, err := f.confirm(ctx, connection)
+		if err == nil && (wait == 0 || len(asked) == 0) {
 			err = sleep(ctx, f.delay)
 		}
-		if err != nil || len(r.Targets) == 0 {
+		if err != nil || len(asked) == 0 {
 			return err
 		}
-		responses, err := f.send(ctx, &r, wait)
+		responses, err := send(ctx, asked, wait)
 		switch {
-		case refused(err, galgo.CodeDeferredPollCapacityExceeded) && wait > 0:
-			wait = 0
+		case refused(err, galgo.CodeDeferredPollCapacityExceeded): // The server has too many polls, which says nothing about this one.
+			wait, f.delay = 0, min(max(2*f.delay, pollDelayMin), pollIntervalDefault)
 		case err != nil:
-			return t.failure(err)
+			return f.failure(err)
 		case c.calls.pending.connection() == connection: // Otherwise the positions must be checked at the new server.
 			for i := 0; err == nil && i < len(responses); i++ {
-				err = f.decode(responses[i])
+				err = f.failure(f.decode(responses[i], asked))
 			}
 			return err
 		}
 	}
 }
 
+// failure names the topic in an error, unless the fetch has several.
+func (f *fetch) failure(err error) error {
+	if f.isJoint {
+		return err
+	}
+	return f.targets[0].partition.topic.failure(err)
+}
+
 // send runs a request. A reader that is behind, and in no group, splits it by the primaries of the partitions. One that
 // has caught up waits at the node of the main connection, because it could not wait at several.
-func (f *fetch) send(ctx context.Context, r *wire.FetchRequest, wait time.Duration) ([]response, error) {
-	t, c := f.topic, f.topic.client
+func (f *fetch) send(ctx context.Context, asked []*fetchTarget, wait time.Duration) ([]response, error) {
+	t, c := asked[0].partition.topic, f.client
+	r := &wire.FetchRequest{Consumer: t.consumer(), Stream: t.key.stream, Topic: t.key.topic, Targets: make([]wire.FetchTarget, len(asked))}
+	for i, x := range asked {
+		r.Targets[i] = wire.FetchTarget{Partition: x.partition.id, Strategy: galgo.FromOffset(x.next), Incarnation: x.partition.incarnation}
+	}
 	behind, single := f.delay == 0 && f.isBehind(), r.Consumer.Kind == galgo.ConsumerSingle
 	parts := map[*side][]wire.FetchTarget{nil: r.Targets}
 	if behind && single && c.calls.routes.active.Load() {
@@ -114,9 +132,7 @@ func (f *fetch) send(ctx context.Context, r *wire.FetchRequest, wait time.Durati
 			calls.Go(func() { responses[i], errs[i] = doReaderCall(ctx, c, k) })
 			continue
 		}
-		if behind {
-			k.reply = c.calls.frames.get(fetchBytes)
-		}
+		k.replies = &c.calls.frames
 		responses[i], errs[i] = doReaderCall(ctx, c, k)
 	}
 	calls.Wait()
@@ -133,27 +149,43 @@ func (f *fetch) isBehind() bool {
 	return false
 }
 
-// request names the targets whose positions are valid on a connection.
-func (f *fetch) request(ctx context.Context, connection uint64) (wire.FetchRequest, error) {
-	t := f.topic
-	r := wire.FetchRequest{Consumer: t.consumer(), Stream: t.key.stream, Topic: t.key.topic, Targets: make([]wire.FetchTarget, 0, len(f.targets))}
+// confirm returns the targets whose positions are valid on a connection.
+func (f *fetch) confirm(ctx context.Context, connection uint64) (confirmed []*fetchTarget, _ error) {
+	var unchecked []*fetchTarget
 	for i := range f.targets {
-		x := &f.targets[i]
-		if x.checkedOn != connection {
-			v, err := x.bookmark.Check(t.client.peek(ctx, t.key, x.partition.id))
-			if err != nil {
-				return r, err
-			}
-			// An empty partition makes the check unsure for as long as it stays empty.
-			if x.note(v); v == bookmark.Same {
-				x.checkedOn = connection
-			} else {
-				continue
-			}
+		if f.targets[i].checkedOn != connection {
+			unchecked = append(unchecked, &f.targets[i])
 		}
-		r.Targets = append(r.Targets, wire.FetchTarget{Partition: x.partition.id, Strategy: galgo.FromOffset(x.next), Incarnation: x.partition.incarnation})
 	}
-	return r, nil
+	err := together(unchecked, func(x *fetchTarget) error { return x.check(ctx, connection) })
+	if err != nil {
+		return nil, err
+	}
+	confirmed = make([]*fetchTarget, 0, len(f.targets))
+	for i := range f.targets {
+		if f.targets[i].checkedOn == connection {
+			confirmed = append(confirmed, &f.targets[i])
+		}
+	}
+	return confirmed, nil
+}
+
+// check looks for the bookmark. An empty partition leaves that unsure for as long as it stays empty.
+func (x *fetchTarget) check(ctx context.Context, connection uint64) error {
+	t := x.partition.topic
+	v, err := x.bookmark.Check(t.client.peek(ctx, t.key, x.partition.id))
+	if isTopicGone(err) { // That must not fail the fetch of the other topics.
+		x.code = galgo.CodeTopicIDNotFound
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	x.note(v)
+	if v == bookmark.Same {
+		x.checkedOn = connection
+	}
+	return nil
 }
 
 func (x *fetchTarget) note(v bookmark.Verdict) {
@@ -162,35 +194,47 @@ func (x *fetchTarget) note(v bookmark.Verdict) {
 	}
 }
 
-func (f *fetch) decode(a response) error {
+func (f *fetch) decode(a response, asked []*fetchTarget) error {
 	sections, batches, err := wire.DecodeFetchSections(a.payload)
 	if err != nil {
-		return f.topic.failure(undecodable("", wire.CommandFetch, err))
+		return undecodable("", wire.CommandFetch, err)
 	}
 	f.frame = a.frame
 	at := 0
 	for _, s := range sections {
-		// The server keeps the order of the targets, but may begin in the middle.
-		for searched := 0; f.targets[at].partition.id != s.Partition; at = (at + 1) % len(f.targets) {
-			if searched++; searched == len(f.targets) {
-				return f.topic.failure(fmt.Errorf("%w: partition %d was not fetched", ErrProtocol, s.Partition))
-			}
+		at = f.indexOf(asked, s.Partition, at)
+		if at < 0 {
+			return fmt.Errorf("%w: partition %d was not fetched", ErrProtocol, s.Partition)
 		}
-		x, prefix := &f.targets[at], wire.PollPrefix{PartitionID: s.Partition, CurrentOffset: s.CurrentOffset, Count: s.Count}
-		if err := x.messages.fill(prefix, batches[:s.Bytes], nil); err != nil {
-			return f.topic.failure(undecodable("", wire.CommandFetch, err))
+		x := asked[at]
+		err := x.messages.fill(wire.PollPrefix{PartitionID: x.partition.id, CurrentOffset: s.CurrentOffset, Count: s.Count}, batches[:s.Bytes], nil)
+		if err != nil {
+			return undecodable("", wire.CommandFetch, err)
 		}
-		if f.topic.cfg.VerifyChecksums {
-			err := x.messages.Verify()
-			if err != nil {
-				return f.topic.failure(err)
-			}
+		if f.cfg.VerifyChecksums {
+			err = x.messages.Verify()
 		}
-		if x.code, batches = s.Status, batches[s.Bytes:]; s.Count > 0 {
+		if err != nil {
+			return x.partition.topic.failure(err)
+		}
+		x.code, batches = s.Status, batches[s.Bytes:]
+		if s.Count > 0 {
 			x.bookmark = bookmark.At(x.messages.last)
 		}
 	}
 	return nil
+}
+
+// indexOf returns the target that a section names, or -1. The server keeps their order, but may begin in the middle, so the
+// search begins at the previous one.
+func (f *fetch) indexOf(asked []*fetchTarget, named uint32, previous int) int {
+	for i := range asked {
+		at := (previous + i) % len(asked)
+		if f.isJoint && uint32(at) == named || !f.isJoint && asked[at].partition.id == named {
+			return at
+		}
+	}
+	return -1
 }
 
 // locateGaps asks the server about the targets that did not continue at their offsets. Only the first offset of a
@@ -201,19 +245,32 @@ func (f *fetch) locateGaps(ctx context.Context) error {
 		empty = empty && f.targets[i].messages.Len() == 0
 	}
 	var gaps []*fetchTarget
-	var targets []wire.LocateTarget
 	for i := range f.targets {
 		x := &f.targets[i]
 		if x.code == galgo.CodeHistoryUnavailable || x.messages.first().Offset > x.next || empty && x.code == galgo.CodeOK && x.next < x.end {
 			gaps = append(gaps, x)
-			targets = append(targets, wire.LocateTarget{Partition: x.partition.id, Strategy: galgo.FromOffset(x.next), Incarnation: x.partition.incarnation})
 		}
 	}
-	found, err := f.topic.locate(ctx, anonymous, targets)
-	for i := 0; err == nil && i < len(gaps); i++ {
-		gaps[i].gap = &found[i]
+	return together(byTopic(gaps), func(gaps []*fetchTarget) error { return locateGapsOfTopic(ctx, gaps) })
+}
+
+func locateGapsOfTopic(ctx context.Context, gaps []*fetchTarget) error {
+	targets := make([]wire.LocateTarget, len(gaps))
+	for i, x := range gaps {
+		targets[i] = wire.LocateTarget{Partition: x.partition.id, Strategy: galgo.FromOffset(x.next), Incarnation: x.partition.incarnation}
 	}
-	return err
+	found, err := gaps[0].partition.topic.locate(ctx, anonymous, targets)
+	if err != nil && !isTopicGone(err) {
+		return err
+	}
+	for i, x := range gaps {
+		if err != nil {
+			x.code, x.messages = galgo.CodeTopicIDNotFound, Batch{}
+		} else {
+			x.gap = &found[i]
+		}
+	}
+	return nil
 }
 
 // nextMessage returns the next message of the result, or a nil partition.

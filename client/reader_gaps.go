@@ -70,12 +70,3 @@ func (t *readerTopic) discountGaps(ctx context.Context, lags []PartitionLag) {
 		behind[i].Lag = n.Messages
 	}
 }
-
-// discountAllGaps takes the lags of each topic. It comes last in Lag, so that it cannot use up the time of a necessary request.
-func (r *Reader) discountAllGaps(ctx context.Context, lags [][]PartitionLag) {
-	ctx, cancel := context.WithTimeout(ctx, discountTimeout)
-	defer cancel()
-	for i, t := range r.topics {
-		t.discountGaps(ctx, lags[i])
-	}
-}

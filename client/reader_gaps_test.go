@@ -16,7 +16,7 @@ func TestLagKeepsItsUpperBoundIfNoRecordCanBeRead(t *testing.T) {
 			r := &Reader{topics: []*readerTopic{{client: c, key: topicKey{orders, events}}}}
 			lags := []PartitionLag{{End: 5}, {TopicPartition: TopicPartition{Partition: 1}, End: 9, Lag: 9}}
 			began := time.Now()
-			r.discountAllGaps(t.Context(), [][]PartitionLag{lags})
+			discountAllGaps(t.Context(), []*topicLag{{r.topics[0], lags}})
 			if took := time.Since(began); took > discountTimeout || lags[0].Lag != 0 || lags[1].Lag != 9 {
 				t.Errorf("got %+v after %v", lags, took)
 			}

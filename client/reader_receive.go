@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -39,12 +40,7 @@ func (r *Reader) decodeNext() bool {
 
 // receive waits for the result of a fetch, or until maintenance is due.
 func (r *Reader) receive(ctx context.Context) error {
-	finished := true
-	for _, t := range r.topics {
-		r.startFetches(t, false)
-		finished = finished && t.ended && len(t.fetches) == 0
-	}
-	if finished {
+	if !r.startFetches() && r.cfg.End.kind != 0 && !slices.ContainsFunc(r.topics, func(t *readerTopic) bool { return !t.ended }) {
 		return io.EOF
 	}
 	if len(r.results) == 0 && r.cfg.OnIdle != nil {
@@ -59,72 +55,24 @@ func (r *Reader) receive(ctx context.Context) error {
 	return nil
 }
 
-// startFetches fetches the partitions of a topic that have not reached their end, unless that is under way. Each fetch
-// covers one range of wire.FetchTargetsMax ids.
-func (r *Reader) startFetches(t *readerTopic, backOff bool) {
-	fetching := map[uint32]bool{}
-	for _, f := range t.fetches {
-		fetching[f.targets[0].partition.id/wire.FetchTargetsMax] = true
-	}
-	if len(t.fetches) == 1 && len(t.fetches[0].targets) == len(t.partitions) {
-		return
-	}
-	var f *fetch
-	for _, p := range t.all() {
-		part := p.id / wire.FetchTargetsMax
-		if p.next >= p.stop || fetching[part] {
-			continue
-		}
-		if f == nil || f.targets[0].partition.id/wire.FetchTargetsMax != part {
-			r.start(f)
-			f = &fetch{topic: t, backOff: backOff, targets: make([]fetchTarget, 0, min(len(t.partitions), wire.FetchTargetsMax))}
-		}
-		f.targets = append(f.targets, fetchTarget{partition: p, next: p.next, end: p.end, bookmark: p.bookmark, checkedOn: p.checkedOn})
-	}
-	r.start(f)
-}
-
-// start runs a fetch, which may be nil.
-func (r *Reader) start(f *fetch) {
-	if f == nil {
-		return
-	}
-	t := f.topic
-	if t.idle > 0 {
-		f.delay = min(pollDelayMin<<min(t.idle, 10), pollIntervalDefault)
-	}
-	ctx, cancel := context.WithCancel(r.ctx)
-	f.cancel, t.fetches = cancel, append(t.fetches, f)
-	r.running.Go(func() {
-		defer cancel()
-		f.err = f.run(ctx)
-		select {
-		case r.results <- f:
-		case <-ctx.Done():
-		}
-	})
-}
-
-// cancelFetches discards the fetches of a topic whose partitions or positions have changed.
-func (t *readerTopic) cancelFetches() {
-	for _, f := range t.fetches {
-		f.cancel()
-	}
-	t.fetches = nil
-}
-
 // accept makes the records of a fetch the next ones, and starts the fetch that follows it.
 func (r *Reader) accept(f *fetch) (err error) {
-	t := f.topic
-	i := slices.Index(t.fetches, f)
-	if i < 0 {
+	l := f.lane
+	if l.fetch != f {
 		return nil
 	}
-	t.fetches, t.idle = slices.Delete(t.fetches, i, i+1), t.idle+1
-	failed := f.err != nil
+	l.finish()
+	failed, t := f.err != nil, f.targets[0].partition.topic
 	switch {
+	case errors.Is(f.err, errNoJointFetch):
+		r.apartOn = r.client.calls.pending.connection()
+		r.dropLanes()
 	case isGroupGone(f.err), refused(f.err, galgo.CodePartitionNotFound):
-		r.due.Store(true)
+		for i := range f.targets {
+			r.markStale(f.targets[i].partition.topic)
+		}
+	case isTopicGone(f.err) && t.isMatched:
+		r.markGone(t)
 	case isOutage(f.err):
 		if r.cfg.OnOutage != nil {
 			r.cfg.OnOutage(f.err)
@@ -138,7 +86,11 @@ func (r *Reader) accept(f *fetch) (err error) {
 			err = cmp.Or(err, r.apply(&f.targets[i]))
 		}
 	}
-	r.startFetches(t, failed)
+	if slices.Contains(r.lanes, l) {
+		r.startFetch(l, failed)
+	} else {
+		r.startFetches()
+	}
 	return err
 }
 
@@ -154,8 +106,11 @@ func (r *Reader) apply(x *fetchTarget) error {
 		return t.failure(fmt.Errorf("partition %d: %w", p.id, ErrPartitionChanged))
 	case x.code == galgo.CodeHistoryUnavailable:
 		r.restart(p, x.gap)
-	case x.code == galgo.CodePartitionNotFound && len(r.cfg.Partitions) == 0, x.code == galgo.CodeConsumerGroupPartitionNotOwned:
-		r.due.Store(true)
+	case x.code == galgo.CodePartitionNotFound && len(r.cfg.Partitions) == 0, x.code == galgo.CodeConsumerGroupPartitionNotOwned,
+		x.code == galgo.CodeConsumerGroupIDNotFound, x.code == galgo.CodeConsumerGroupNameNotFound:
+		r.markStale(t)
+	case t.isMatched && (x.code == galgo.CodeTopicIDNotFound || x.code == galgo.CodeStreamIDNotFound):
+		r.markGone(t)
 	case x.code.Retriable():
 		p.refusedSince = cmp.Or(p.refusedSince, time.Now())
 		if !p.stalled && r.cfg.OnStalled != nil && time.Since(p.refusedSince) >= stalledAfter {
@@ -189,7 +144,7 @@ func (r *Reader) advance(p *readerPartition, x *fetchTarget) {
 		p.next = max(p.next, resumed)
 	}
 	if x.messages.Len() > 0 {
-		p.next, p.end, p.topic.idle = x.messages.LastOffset()+1, x.messages.CurrentOffset+1, 0
+		p.next, p.end = x.messages.LastOffset()+1, x.messages.CurrentOffset+1
 	}
 }
 
@@ -208,5 +163,5 @@ func (r *Reader) restart(old *readerPartition, l *wire.Location) {
 	t.purges[old.id] = l.Incarnation
 	r.drop(old)
 	delete(t.bounds, old.id)
-	t.begin(old.id, l, 0)
+	r.begin(t, old.id, l, 0)
 }

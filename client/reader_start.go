@@ -20,7 +20,7 @@ const startCommitWait = 2 * time.Second
 // inspectGroup finds out whether the reader is among the first members. It runs after open and before a join, so the start
 // of every first member is older than any join.
 func (t *readerTopic) inspectGroup(ctx context.Context) error {
-	if t.cfg.Start.kind <= atBeginning || t.first {
+	if t.start.kind <= atBeginning || t.first {
 		return nil
 	}
 	found, err := t.ask(ctx, wire.CommandLocate, t.group(), targetsAt(slices.Sorted(maps.Keys(t.bounds)), galgo.FromFirst()))
@@ -80,7 +80,7 @@ func (t *readerTopic) startIn(id uint32, l *wire.Location) (offset uint64, confi
 	switch {
 	case l.Commit != wire.NoCommit:
 		return l.Commit, false
-	case !known, b.incarnation != l.Incarnation, t.cfg.Start.kind <= atBeginning, t.cfg.Group != "" && !t.first:
+	case !known, b.incarnation != l.Incarnation, t.start.kind <= atBeginning, t.cfg.Group != "" && !t.first:
 		return l.First - min(l.Lost, l.First), false // The first fetch reports what the group has lost.
 	}
 	return b.start, true
@@ -96,5 +96,5 @@ func (t *readerTopic) commitStarts(ctx context.Context, ids []uint32, found []wi
 			starts = append(starts, &readerPartition{topic: t, id: id, incarnation: l.Incarnation, handled: min(offset, l.End), dirty: true})
 		}
 	}
-	return t.commit(ctx, starts)
+	return commitPartitions(ctx, starts)
 }

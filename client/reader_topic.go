@@ -6,20 +6,27 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/api/bookmark"
 	"galgo/internal/message/codec"
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// readerTopic is the state of a Reader in one topic. Only the goroutine that reads changes it.
+// readerTopic is the state of a Reader in one topic. One goroutine at a time changes it, within a method of the reader.
 type readerTopic struct {
 	client *Client
 	cfg    *ReaderConfig
 	given  string // the name in the configuration
+	start  Position
+
+	isMatched bool                   // by ReaderConfig.Match, so its deletion is no error
+	wasListed bool                   // by a survey, so the user has had the permission to poll it
+	isGone    bool                   // it is matched, and the next maintenance drops it
+	isStale   bool                   // the next maintenance must ask for its partitions
+	surveyed  adminapi.SurveyedTopic // as of the last survey; zero if that lacks it
 
 	name   string
 	key    topicKey
@@ -30,8 +37,6 @@ type readerTopic struct {
 
 	partitions map[uint32]*readerPartition
 	purges     map[uint32]uint64 // the incarnation up to which the purges of a partition are reported
-	fetches    []*fetch          // in flight, or not received yet
-	idle       int               // fetches in a row that had no records
 }
 
 // bounds are the offsets of the configured Start and End.
@@ -112,11 +117,11 @@ func (t *readerTopic) open(ctx context.Context) error {
 	} else if last := slices.Max(ids); last >= ref.Partitions {
 		return t.failure(galgo.Errorf(galgo.CodePartitionNotFound, "there is no partition %d: the topic has %d, numbered from 0", last, ref.Partitions))
 	}
-	found, err := t.locate(ctx, anonymous, targetsAt(ids, t.cfg.Start.strategy()))
+	found, err := t.locate(ctx, anonymous, targetsAt(ids, t.start.strategy()))
 	if err != nil {
 		return err
 	}
-	starts, err := t.offsetsOf(ctx, t.cfg.Start, ids, found)
+	starts, err := t.offsetsOf(ctx, t.start, ids, found)
 	if err != nil {
 		return err
 	}
@@ -136,11 +141,8 @@ func (t *readerTopic) open(ctx context.Context) error {
 	return nil
 }
 
-// resolveEnd finds the offsets of an End that is a time, once that time has come.
+// resolveEnd finds the offsets of an End that is a time, which has come.
 func (t *readerTopic) resolveEnd(ctx context.Context) error {
-	if t.ended || !t.cfg.End.isTime() || now() < t.cfg.End.value {
-		return nil
-	}
 	ids := slices.Concat(slices.Collect(maps.Keys(t.bounds)), idsOf(t.all()))
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
 	found, err := t.locate(ctx, anonymous, targetsAt(ids, t.cfg.End.strategy()))
@@ -163,12 +165,11 @@ func (t *readerTopic) resolveEnd(ctx context.Context) error {
 		}
 	}
 	t.ended = true
-	t.cancelFetches()
 	return nil
 }
 
 // begin starts to read a partition at an offset.
-func (t *readerTopic) begin(id uint32, l *wire.Location, next uint64) *readerPartition {
+func (r *Reader) begin(t *readerTopic, id uint32, l *wire.Location, next uint64) *readerPartition {
 	p := &readerPartition{
 		topic: t, id: id, incarnation: l.Incarnation, next: next, handled: next, end: l.End, stop: never,
 		checkedOn: t.client.calls.pending.connection(),
@@ -179,7 +180,7 @@ func (t *readerTopic) begin(id uint32, l *wire.Location, next uint64) *readerPar
 		p.stop = 0
 	}
 	t.partitions[id] = p
-	t.cancelFetches()
+	r.dropLanes()
 	return p
 }
 
@@ -220,17 +221,15 @@ func (t *readerTopic) locate(ctx context.Context, who galgo.Consumer, targets []
 	return found, err
 }
 
-// commit stores the offsets of partitions concurrently.
-func (t *readerTopic) commit(ctx context.Context, partitions []*readerPartition) error {
-	var commits sync.WaitGroup
-	errs := make([]error, len(partitions))
-	for i, p := range partitions {
-		if p.dirty && t.cfg.Group != "" {
-			commits.Go(func() { errs[i] = p.commit(ctx) })
+// commitPartitions stores the offsets of those partitions that have a new one, which may be of several topics.
+func commitPartitions(ctx context.Context, partitions []*readerPartition) error {
+	var dirty []*readerPartition
+	for _, p := range partitions {
+		if p.dirty && p.topic.cfg.Group != "" {
+			dirty = append(dirty, p)
 		}
 	}
-	commits.Wait()
-	return cmp.Or(errs...)
+	return together(dirty, func(p *readerPartition) error { return p.commit(ctx) })
 }
 
 func (p *readerPartition) commit(ctx context.Context) error {

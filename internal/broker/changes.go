@@ -83,17 +83,26 @@ func (c *Conn) Change(ctx context.Context, s *Session, r RequestID, change Chang
 	reportSuccession(ctx, c, s, view, &change, reply.Op)
 	switch reply.Outcome {
 	case metadata.OutcomeReply:
-		if change.Operation == schema.OperationLeaveConsumerGroup {
-			if left, err := schema.DecodeGroupRequest(change.Body); err == nil {
-				s.fences.Forget(c.broker.backend.View(), left, s.Client)
-			}
-		}
+		s.forgetFences(c.broker.backend.View(), &change)
 		reply.Body = completeNewTopics(&reply)
 	case metadata.OutcomeEvict:
 		// The metadata has already ended the session, so there is nothing to detach.
 		c.broker.registry.unbind(cmp.Or(s.conn, c), s)
 	}
 	return reply
+}
+
+// forgetFences drops what the session knows of the groups that a change has left.
+func (s *Session) forgetFences(view *metadata.View, change *Change) {
+	for _, p := range schema.PartsOf(change.Operation, change.Body) {
+		if p.Operation != schema.OperationLeaveConsumerGroup {
+			continue
+		}
+		left, err := schema.DecodeGroupRequest(p.Body)
+		if err == nil {
+			s.fences.Forget(view, left, s.Client)
+		}
+	}
 }
 
 // refused returns the response to a change that the broker refuses without proposing it.

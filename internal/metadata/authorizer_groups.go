@@ -53,18 +53,20 @@ func (a authorizer) groupFor(user uint32, op policy.ACLOperation, req schema.Gro
 	return nil, nil, galgo.CodeUnauthorized
 }
 
-// ReportTolerated reports what a request to join or delete a group needs only because ACLs are not enforced. The state machine
+// ReportTolerated reports what a request to join or delete groups needs only because ACLs are not enforced. The state machine
 // decides about the request, and reports nothing.
 func (a authorizer) ReportTolerated(r *Request) {
-	op := policy.ACLRead
-	if r.Operation == schema.OperationDeleteConsumerGroup {
-		op = policy.ACLDelete
-	} else if r.Operation != schema.OperationJoinConsumerGroup {
-		return
-	}
-	req, err := schema.DecodeGroupRequest(r.Body)
-	if err == nil {
-		a.groupFor(r.User, op, req)
+	for _, p := range schema.PartsOf(r.Operation, r.Body) {
+		op := policy.ACLRead
+		if p.Operation == schema.OperationDeleteConsumerGroup {
+			op = policy.ACLDelete
+		} else if p.Operation != schema.OperationJoinConsumerGroup {
+			continue
+		}
+		req, err := schema.DecodeGroupRequest(p.Body)
+		if err == nil {
+			a.groupFor(r.User, op, req)
+		}
 	}
 }
 

@@ -52,10 +52,17 @@ var noState = New().View()
 func (v *View) admitBundle(parts schema.Bundle) ([]byte, error) {
 	empty := *noState
 	empty.s.level = v.s.level
+	changesMembers := parts[0].Operation.ChangesMembers()
+	if changesMembers && !v.s.level.Has(schema.BundledMembers) {
+		return nil, galgo.Errorf(galgo.CodeInvalidCommand, "%s", schema.BundledMembers.Refusal())
+	}
 	for i, p := range parts {
 		refused := p.Code == galgo.CodeInvalidOptionValue // by the broker, for the settings of its node
 		if !p.Operation.Bundles() || p.Code != galgo.CodeOK && !refused {
 			return nil, galgo.Errorf(galgo.CodeInvalidCommand, "part %d of a bundle is %v with code %d: the operation is not allowed in a bundle, or the code is not 0", i, p.Operation, p.Code)
+		}
+		if p.Operation.ChangesMembers() != changesMembers {
+			return nil, galgo.Errorf(galgo.CodeInvalidCommand, "part %d of a bundle is %v: joins and leaves share a bundle with no other change", i, p.Operation)
 		}
 		parts[i].Operation = schema.Logged(p.Operation)
 		if refused {
@@ -91,4 +98,33 @@ func (m *Machine) runBundle(c call, parts loggedBundle) (all result) {
 		}
 	}
 	return all
+}
+
+// bundleStartsMax is the size from which BundleWithStarts ends a bundle.
+const bundleStartsMax = 64 << 10
+
+// BundleWithStarts is CreateGroupWithStarts for the parts of an admitted bundle. It leaves out the last ones, which the client
+// then sends again, if the starts grow too long, or if an earlier part may give the name of their topic to another.
+func (v *View) BundleWithStarts(body []byte, first func(*Partition) uint64) []byte {
+	parts, _ := decodeLoggedBundle(body) // The admission has encoded it.
+	added, namesMayMove := 0, false
+	for i, p := range parts {
+		createsGroup := p.Operation == schema.OperationCreateConsumerGroup && p.Code == galgo.CodeOK
+		if added >= bundleStartsMax || createsGroup && namesMayMove {
+			return parts[:i].encode()
+		}
+		namesMayMove = namesMayMove || freesName(p.Operation)
+		if createsGroup {
+			parts[i].Body = v.CreateGroupWithStarts(p.Body, first)
+			added += len(parts[i].Body) - len(p.Body)
+		}
+	}
+	if added == 0 {
+		return body
+	}
+	return parts.encode()
+}
+
+func freesName(op schema.Operation) bool {
+	return op == schema.OperationUpdateStream || op == schema.OperationDeleteStream || op == schema.OperationUpdateTopic || op == schema.OperationDeleteTopic
 }

@@ -101,7 +101,7 @@ func TestBundleDoesWhatItsChangesDoAlone(t *testing.T) {
 		r.wantKept(out)
 	}
 	for op := range schema.Operation(255) {
-		if op.Bundles() != succeeded[op] {
+		if op.Bundles() != succeeded[op] && !op.ChangesMembers() { // Those have bundles of their own.
 			t.Errorf("%v: a bundle may have it: %v; it has succeeded: %v", op, op.Bundles(), succeeded[op])
 		}
 	}

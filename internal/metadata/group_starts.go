@@ -33,8 +33,8 @@ const (
 	startsMax = 4096
 )
 
-// groupStarts has no entry for a group that a coordinator, a bundle or a restore has made, or that is from below Level7, unless a
-// purge has rewound its commits.
+// groupStarts has no entry for a group that a coordinator or a restore has made, that shares a bundle with the creation of its topic,
+// or that is from below Level7, unless a purge has rewound its commits.
 type groupStarts struct {
 	lists cow.Map[groupKey, []Start] // each by partition
 	bytes int

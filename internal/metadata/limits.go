@@ -28,8 +28,8 @@ const (
 	// From Level3 on it does not count the groups with OriginCoordinator, which have a quota
 	// instead.
 	ConsumerGroupsAtOnceMax = 1 << 14
-	// MembershipsMax limits the consumer groups that one client is a member of. It bounds the work
-	// of one operation, because the end of a session reassigns each of them.
+	// MembershipsMax limits the consumer groups that one client is a member of, below Level7.
+	// From there on only ConsumerGroupsAtOnceMax bounds the work of the end of a session, which reassigns each of them.
 	MembershipsMax = 1024
 	// NameMax is the longest name of a stream, topic or group in bytes.
 	NameMax = 255

@@ -3,6 +3,7 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/stored"
 )
 
@@ -123,7 +124,8 @@ func (s *state) checkMembers(r *stored.Reader) {
 		return true
 	})
 	cow.Each(s.clients.records, func(_ uint32, c *Client) bool {
-		if n := s.groups.membershipCount(c.ID); n > MembershipsMax {
+		n := s.groups.membershipCount(c.ID)
+		if n > MembershipsMax && !s.level.Has(schema.BundledMembers) {
 			r.Fail(stored.ErrCorrupt, "client %s is a member of %d consumer groups, at most %d", c.ID, n, MembershipsMax)
 		}
 		return r.Err() == nil

@@ -139,7 +139,7 @@ func (m *Machine) joinConsumerGroup(c call, req join) result {
 	if len(old.Subscribers()) > 0 {
 		return rejected(GroupInUse)
 	}
-	if s.groups.membershipCount(c.client) >= MembershipsMax {
+	if !s.level.Has(schema.BundledMembers) && s.groups.membershipCount(c.client) >= MembershipsMax {
 		return rejected(fullCode(schema.OperationJoinConsumerGroup))
 	}
 	s.groups.join(old, c.client, t.Partitions, c.timestamp, req.busyIn(old))

@@ -8,16 +8,19 @@ import (
 
 // bundle sometimes appends more random metadata changes to a change, so that one request carries
 // them all.
-func (r *changeRecord) bundle() {
+func (r *changeRecord) bundle(kind work) {
 	c := r.client
 	if !c.w.plan.work.bundles || !r.op.Bundles() || c.w.tier != nil && c.w.loadEnded || oneIn(c.rng, 3) {
+		return
+	}
+	if r.op.ChangesMembers() && !c.w.model.metadata.View().Level().Has(schema.BundledMembers) {
 		return
 	}
 	parts := schema.Bundle{{Operation: r.op, Body: r.body}}
 	r.parts = []changeInput{r.input}
 	for range c.rng.IntN(4) {
-		in, op, body := c.drawChange(pick(c.rng, workCreate, workCreate, workCreate, workRemove, workRename, workGroup))
-		if op.Bundles() {
+		in, op, body := c.drawChange(pick(c.rng, workCreate, workCreate, workCreate, workRemove, workRename, workGroup, kind))
+		if op.Bundles() && op.ChangesMembers() == r.op.ChangesMembers() {
 			parts, r.parts = append(parts, schema.Part{Operation: op, Body: body}), append(r.parts, in)
 		}
 	}

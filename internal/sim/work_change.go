@@ -40,7 +40,7 @@ func (c *client) change(kind work) {
 	in, op, body := c.drawChange(kind)
 	c.session.request++
 	r := &changeRecord{client: c, op: op, input: in, body: body, request: c.session.request, born: c.session.born, began: c.w.now}
-	r.bundle()
+	r.bundle(kind)
 	c.changes++
 	c.begun()
 	c.w.cover.Changes++

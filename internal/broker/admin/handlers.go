@@ -59,6 +59,7 @@ var handlers = []Handler{
 	withResult(adminapi.SkipLost, Caller.skipLost),
 	withoutResult(adminapi.CommitStart, Caller.commitStart),
 	withCode(adminapi.ListKeepingUnread, Caller.listKeepingUnread),
+	withCode(adminapi.SurveyTopics, Caller.Survey),
 	withCode(adminapi.HasReadDenials, Caller.hasReadDenials),
 	withResult(adminapi.GetHiddenKeys, Caller.getHiddenKeys),
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -43,11 +44,16 @@ type Operation struct {
 // consumer group are routine, and are not recorded.
 func (l *Log) BeginChange(view *metadata.View, who schema.Actor, address string, o Operation) *Change {
 	c := &Change{view: view, who: who, address: address, operation: o}
-	if o.Operation != schema.OperationJoinConsumerGroup && o.Operation != schema.OperationLeaveConsumerGroup && l.Enabled() {
+	if l.Enabled() && !o.changesOnlyMembers() {
 		c.log = l
 		c.carried = c.describe()
 	}
 	return c
+}
+
+func (o *Operation) changesOnlyMembers() bool {
+	parts := schema.PartsOf(o.Operation, o.Body)
+	return len(parts) > 0 && !slices.ContainsFunc(parts, func(p schema.Part) bool { return !p.Operation.ChangesMembers() })
 }
 
 // Records returns the records for the request to carry.

@@ -10,6 +10,7 @@ import (
 	"galgo/internal/broker/fetch"
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 // Position says to which offsets and to which owner a request refers. A field of 0 is not checked.
@@ -61,6 +62,8 @@ type Fetch struct {
 
 // Target is one partition of a Fetch.
 type Target struct {
+	// In replaces the topic of the fetch. If one target has it, all do, and a refusal of that topic fails only its targets.
+	In        *schema.TopicRequest
 	Partition uint32
 	Strategy  galgo.PollingStrategy
 	Bytes     int // limit on its batches; 0 for none but that of the fetch
@@ -175,7 +178,45 @@ func (f *fetching) resolve() galgo.Code {
 	case f.Consumer.Kind == galgo.ConsumerExternal:
 		return galgo.CodeFeatureUnavailable
 	}
-	t, code := fetch.FindServedTopic(view, f.Stream, f.Topic)
+	if len(f.Targets) > 0 && f.Targets[0].In != nil {
+		f.resolveTopics(view)
+		f.view = view
+		return galgo.CodeOK
+	}
+	code := f.resolveTopic(view, f.Stream, f.Topic, 0, len(f.Targets))
+	if code == galgo.CodeOK {
+		f.view = view
+	}
+	return code
+}
+
+// resolveTopics looks up targets that name their own topics.
+func (f *fetching) resolveTopics(view *metadata.View) {
+	isNamed := make(map[uint64]bool, len(f.Targets))
+	for from, to := 0, 0; from < len(f.Targets); from = to {
+		in := f.Targets[from].In
+		for to < len(f.Targets) && f.Targets[to].In == in {
+			to++
+		}
+		code := f.resolveTopic(view, in.Stream, in.Topic, from, to)
+		for i := from; i < to; i++ {
+			s := &f.sections[i]
+			switch {
+			case code != galgo.CodeOK:
+				*s = Section{Partition: f.Targets[i].Partition, Code: code}
+			case s.Code != galgo.CodeOK:
+			case isNamed[f.cursors[i].partition.Group]: // A short request must not read one partition a thousand times.
+				*s = Section{Partition: s.Partition, Code: galgo.CodeInvalidCommand}
+			default:
+				isNamed[f.cursors[i].partition.Group] = true
+			}
+		}
+	}
+}
+
+// resolveTopic looks up the targets from one index up to another, which are of one topic.
+func (f *fetching) resolveTopic(view *metadata.View, stream, topic galgo.Identifier, from, to int) galgo.Code {
+	t, code := fetch.FindServedTopic(view, stream, topic)
 	if code != galgo.CodeOK {
 		return code
 	}
@@ -189,7 +230,7 @@ func (f *fetching) resolve() galgo.Code {
 	if !mayConsume(view, f.who.Actor, t, f.Consumer, g, f.Commit) {
 		return galgo.CodeUnauthorized
 	}
-	for i := range f.Targets {
+	for i := from; i < to; i++ {
 		p, exists := view.Partition(t, f.Targets[i].Partition)
 		s := Section{Partition: f.Targets[i].Partition, Code: galgo.CodePartitionNotFound}
 		if exists {
@@ -198,7 +239,6 @@ func (f *fetching) resolve() galgo.Code {
 		}
 		f.sections[i] = s
 	}
-	f.view = view
 	return galgo.CodeOK
 }
 

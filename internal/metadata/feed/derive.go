@@ -109,7 +109,7 @@ func (d *deriver) consumerGroup(old, now *metadata.ConsumerGroup) {
 
 func (d *deriver) members(old, now *metadata.ConsumerGroup) {
 	s, why := groupSubject(d.State, now), memberSessionEnded
-	if d.in.Operation == schema.OperationLeaveConsumerGroup {
+	if d.in.Operation == schema.OperationLeaveConsumerGroup || d.in.Operation == schema.OperationBundle {
 		why = memberLeft
 	}
 	for i := range old.Members {

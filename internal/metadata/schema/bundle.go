@@ -13,7 +13,7 @@ const BundleMax = 128
 
 // Bundles reports whether the operation may be part of a bundle. Excluded are operations that carry
 // a secret, which the broker rewrites, that create something identified by its op, that wait for a
-// partition, or that assign partitions to members.
+// partition, or that change the partitions of a topic.
 func (o Operation) Bundles() bool {
 	switch o {
 	case OperationCreateStream, OperationUpdateStream, OperationDeleteStream,
@@ -21,7 +21,13 @@ func (o Operation) Bundles() bool {
 		OperationCreateConsumerGroup:
 		return true
 	}
-	return false
+	return o.ChangesMembers()
+}
+
+// ChangesMembers reports whether the operation joins or leaves a consumer group. A bundle has only such operations, which are
+// not audited, or none. It needs BundledMembers.
+func (o Operation) ChangesMembers() bool {
+	return o == OperationJoinConsumerGroup || o == OperationLeaveConsumerGroup
 }
 
 // Bundle is a batch of changes in one request, or the responses to them. Both are a sequence of
@@ -123,4 +129,13 @@ func WithNewTopics(body []byte, rewrite func(payload []byte) []byte) []byte {
 
 func (p Part) isNewTopic() bool {
 	return p.Operation == OperationCreateTopicWithAssignments && p.Code == galgo.CodeOK
+}
+
+// PartsOf returns the changes of a request: those of a bundle, or else itself. A malformed bundle has none.
+func PartsOf(op Operation, body []byte) Bundle {
+	if op != OperationBundle {
+		return Bundle{{Operation: op, Body: body}}
+	}
+	parts, _ := DecodeBundle(body)
+	return parts
 }

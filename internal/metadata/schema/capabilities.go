@@ -70,6 +70,7 @@ var (
 	EntryCompression = since(Level7, "batches that the node which receives them has compressed")
 	IndexedTimes     = since(Level7, "an index of the producers' times")
 	RecordBlocks     = since(Level7, "compacted batches in the form of Kafka's records")
+	BundledMembers   = since(Level7, "a client that joins or leaves any number of consumer groups, many in one request")
 	OneRetention     = since(Level7, "a limit of retention that means the same under each of its names")
 )
 

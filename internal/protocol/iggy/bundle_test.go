@@ -11,7 +11,7 @@ import (
 
 func TestAbilitiesAreOffered(t *testing.T) {
 	got, err := wire.DecodeAbilities(newRig(t).signedIn().mustRead(wire.CommandGetAbilities, nil))
-	if err != nil || got != wire.AbilityBundles|wire.AbilityCompressedSends {
+	if err != nil || got != wire.AbilityBundles|wire.AbilityCompressedSends|wire.AbilityBundledMembers {
 		t.Errorf("abilities %b, %v", got, err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -65,12 +66,52 @@ func (c *conn) fetch(ctx context.Context, r *request, f *groups.Fetch) {
 	key := fetchKey{m.Stream, m.Topic, targets[0].Partition}
 	f.Consumer, f.Stream, f.Topic, f.Count, f.Commit = m.Consumer, m.Stream, m.Topic, m.Count, m.AutoCommit
 	f.Targets, f.Strict, f.WaitOnly = c.routes.rotate(key, targets), c.v012, r.Command == wire.CommandAwait
-	f.Bytes = max(min(int(m.Wait.MaxBytes), c.responseMax-wire.HeaderSize-4-len(targets)*wire.FetchSectionSize), 1)
+	f.Bytes = c.batchBytes(m.Wait, len(targets))
 	sections, code := c.runFetch(ctx, r, f, m.Wait)
 	if code != galgo.CodeOK {
 		c.refuse(r, code)
 		return
 	}
+	for i := range sections {
+		if sections[i].Messages != nil {
+			c.routes.noteServed(key, sections[i].Partition)
+			c.suggestRoute(r, m.Consumer, m.Stream, m.Topic, sections[i].Partition)
+		}
+	}
+	c.respondToFetch(ctx, r, f, sections)
+}
+
+// fetchTopics serves a fetch whose partitions are of several topics. Its client takes them in turn.
+func (c *conn) fetchTopics(ctx context.Context, r *request, f *groups.Fetch) {
+	m, err := wire.DecodeFetchTopicsRequest(r.body)
+	if err != nil || !r.whole {
+		c.refuse(r, galgo.CodeInvalidCommand)
+		return
+	}
+	for _, t := range m.Topics {
+		topic := &schema.TopicRequest{Stream: t.Stream, Topic: t.Topic}
+		for _, p := range t.Positions {
+			f.Targets = append(f.Targets, groups.Target{In: topic, Partition: p.Partition, Strategy: galgo.FromOffset(p.Offset), Expect: groups.Position{Incarnation: p.Incarnation}})
+		}
+	}
+	f.Consumer, f.Count, f.Bytes = m.Consumer, math.MaxUint32, c.batchBytes(m.Wait, len(f.Targets))
+	sections, code := c.runFetch(ctx, r, f, m.Wait)
+	if code != galgo.CodeOK {
+		c.refuse(r, code)
+		return
+	}
+	for i := range sections {
+		sections[i].Partition = uint32(i)
+	}
+	c.respondToFetch(ctx, r, f, sections)
+}
+
+// batchBytes returns how many bytes the batches in the response to a fetch may have.
+func (c *conn) batchBytes(wait wire.Wait, targets int) int {
+	return max(min(int(wait.MaxBytes), c.responseMax-wire.HeaderSize-4-targets*wire.FetchSectionSize), 1)
+}
+
+func (c *conn) respondToFetch(ctx context.Context, r *request, f *groups.Fetch, sections groups.Sections) {
 	var table []wire.FetchSection
 	var batches [][]byte
 	for i := range sections {
@@ -83,8 +124,6 @@ func (c *conn) fetch(ctx context.Context, r *request, f *groups.Fetch) {
 				NextOffset: s.Messages.Last + 1, Bytes: uint32(s.Messages.Bytes),
 			})
 			batches = append(batches, s.Messages.Chunks...)
-			c.routes.noteServed(key, s.Partition)
-			c.suggestRoute(r, m.Consumer, m.Stream, m.Topic, s.Partition)
 		case s.Ready:
 			table = append(table, wire.FetchSection{Partition: s.Partition, CurrentOffset: s.Current, Context: contextOf(s)})
 		}

@@ -28,7 +28,7 @@ const (
 	// localBodyMax exceeds the fields of any non-replicated command.
 	localBodyMax = 2 << 10
 	// fetchBodyMax replaces it in protocol 0.12.
-	fetchBodyMax = localBodyMax + wire.FetchTargetsMax*wire.FetchTargetSize
+	fetchBodyMax = max(localBodyMax+wire.FetchTargetsMax*wire.FetchTargetSize, wire.FetchTopicsMax)
 	// unboundFrameMax limits the body of any request before login, and of logins and logouts after
 	// it. No valid request needs more, so a longer body is discarded.
 	unboundFrameMax = 16 << 10

@@ -17,6 +17,8 @@ func (c *conn) serveReader(ctx context.Context, r *request) {
 	switch r.Command {
 	case wire.CommandFetch, wire.CommandAwait:
 		c.workers.runPoll(ctx, r, c.fetch)
+	case wire.CommandFetchTopics:
+		c.workers.runPoll(ctx, r, c.fetchTopics)
 	case wire.CommandReceive:
 		serveReceive(ctx, c, r)
 	default:

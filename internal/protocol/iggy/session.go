@@ -91,7 +91,7 @@ func (r *request) kind() broker.Kind {
 		return broker.KindChange
 	}
 	switch r.Command {
-	case wire.CommandPollMessages, wire.CommandPollOnPrimary, wire.CommandPollDeferred, wire.CommandFetchMessages, wire.CommandFetch, wire.CommandLocate, wire.CommandReceive:
+	case wire.CommandPollMessages, wire.CommandPollOnPrimary, wire.CommandPollDeferred, wire.CommandFetchMessages, wire.CommandFetch, wire.CommandFetchTopics, wire.CommandLocate, wire.CommandReceive:
 		return broker.KindPoll
 	case wire.CommandGetConsumerOffset:
 		return broker.KindOffset

@@ -7,6 +7,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -213,5 +214,9 @@ func (c *conn) respondBounded(ctx context.Context, r *request, body []byte) {
 }
 
 func (c *conn) getAbilities(r *request) {
-	c.respond(r, (wire.AbilityBundles | wire.AbilityCompressedSends).Append(nil))
+	abilities := wire.AbilityBundles | wire.AbilityCompressedSends
+	if c.View().Level().Has(schema.BundledMembers) {
+		abilities |= wire.AbilityBundledMembers
+	}
+	c.respond(r, abilities.Append(nil))
 }

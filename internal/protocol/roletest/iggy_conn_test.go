@@ -105,6 +105,12 @@ func (c *conn) ask(command wire.Command, body []byte) Result {
 		reply, _, _ := wire.DecodeReceiveReply(payload)
 		code = reply.Code
 	}
+	if code == galgo.CodeOK && command == wire.CommandFetchTopics {
+		sections, _, _ := wire.DecodeFetchSections(payload)
+		for _, s := range sections {
+			code = s.Status
+		}
+	}
 	switch {
 	case code == galgo.CodeUnauthorized, code == galgo.CodeCannotModifyRootUser:
 		return Result{Refused: true, Response: string(payload)}

@@ -328,6 +328,10 @@ func messageCommands(w *World, d dialect) []command {
 		fetch(wire.CommandFetchMessages, commits, true, showsSecret),
 		fetch(wire.CommandFetch, "", false, looks(Secret)),
 		fetch(wire.CommandAwait, "", false, harmless),
+		{code: wire.CommandFetchTopics, Traits: looks(Secret), do: func(c *conn) Result {
+			topics := []wire.FetchedTopic{{Stream: shop, Topic: orders, Positions: []wire.FetchPosition{{}}}}
+			return c.ask(wire.CommandFetchTopics, wire.FetchTopicsRequest{Consumer: export, Wait: wait, Topics: topics}.Append(nil))
+		}},
 		row(wire.CommandLocate, "", wire.LocateRequest{Consumer: export, Stream: shop, Topic: orders, Targets: []wire.LocateTarget{{Strategy: galgo.FromNext()}}}, harmless),
 		routed(wire.CommandGetConsumerOffset, "export", offset, harmless),
 		row(wire.CommandGetOffsetRouting, "export", offset, harmless),
@@ -428,6 +432,7 @@ func adminCallsOnTopics() []adminCall {
 		{"consumer_group.list_whole", "{}", looks("billing")},
 		{"consumer_group.get_whole", `"{group}"`, Traits{Harmless: true, Hidden: "not found"}},
 		{"consumer_group.check_seek", `{"stream":` + asJSON(shop) + `,"topic":` + asJSON(orders) + `,"group":` + asJSON(galgo.NamedID("{group}")) + "}", harmless},
+		{"reader.survey", "{}", looks("shop.orders")},
 		{"consumer_group.commit_start", group + "}", changes},
 		{"transaction.list", "{}", looks("theirs")},
 		{"transaction.abort", `{"id":"theirs","number":{number}}`, changes},

@@ -156,11 +156,23 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	if op == schema.OperationJoinConsumerGroup && !final && m.cfg.Busy != nil {
 		body = view.JoinWithBusy(req.Client, body, m.cfg.Busy)
 	}
-	if op == schema.OperationCreateConsumerGroup && !final && m.cfg.FirstOffset != nil {
-		body = view.CreateGroupWithStarts(body, func(p *metadata.Partition) uint64 { return m.cfg.FirstOffset(p, m.cfg.Clock.Now()) })
+	if !final && m.cfg.FirstOffset != nil {
+		body = m.withGroupStarts(view, op, body)
 	}
 	req.Operation, req.Body = op, body
 	return req, m.refused.recall(view, &req, reply), final
+}
+
+// withGroupStarts adds to an operation that creates consumer groups where their partitions begin.
+func (m *Shard) withGroupStarts(view *metadata.View, op schema.Operation, body []byte) []byte {
+	first := func(p *metadata.Partition) uint64 { return m.cfg.FirstOffset(p, m.cfg.Clock.Now()) }
+	switch op {
+	case schema.OperationCreateConsumerGroup:
+		return view.CreateGroupWithStarts(body, first)
+	case schema.OperationBundle:
+		return view.BundleWithStarts(body, first)
+	}
+	return body
 }
 
 // responseOfLogin returns the response for a refused login, or false if the login was accepted.

@@ -12,6 +12,9 @@ const AbilityBundles Abilities = 1
 // AbilityCompressedSends: all nodes of the cluster accept a send whose batch has compressed frames.
 const AbilityCompressedSends Abilities = 2
 
+// AbilityBundledMembers: a bundle may join and leave consumer groups.
+const AbilityBundledMembers Abilities = 4
+
 func (a Abilities) Append(b []byte) []byte { return le.AppendUint64(b, uint64(a)) }
 
 func DecodeAbilities(body []byte) (Abilities, error) {

@@ -99,11 +99,12 @@ const (
 	CommandFindSuccessor Command = 9024 // the token that would take the place of a deleted one, as JSON
 
 	// These give sessions of protocol 0.11 polls that wait, and positions that name an incarnation.
-	CommandFetch   Command = 9025 // CommandFetchMessages without auto-commit, and without a check of what is 0
-	CommandAwait   Command = 9026 // waits like CommandFetch, and responds with no sections if it has waited in vain
-	CommandLocate  Command = 9027 // see LocateRequest
-	CommandRelease Command = 9028 // a member gives up the revoked partitions of a LocateRequest
-	CommandReceive Command = 9029 // see ReceiveRequest
+	CommandFetch       Command = 9025 // CommandFetchMessages without auto-commit, and without a check of what is 0
+	CommandAwait       Command = 9026 // waits like CommandFetch, and responds with no sections if it has waited in vain
+	CommandLocate      Command = 9027 // see LocateRequest
+	CommandRelease     Command = 9028 // a member gives up the revoked partitions of a LocateRequest
+	CommandReceive     Command = 9029 // see ReceiveRequest
+	CommandFetchTopics Command = 9030 // see FetchTopicsRequest
 
 	CommandResetPassword   Command = 9040 // sets the password of another user
 	CommandGetUserTokens   Command = 9041 // this and the next two are those for the caller's tokens, with a user before the request
@@ -222,6 +223,7 @@ var commandTable = []commandInfo{
 	{CommandLocate, "reader.locate", OperationNonReplicated, PlaneLocal},
 	{CommandRelease, "reader.release", OperationNonReplicated, PlaneLocal},
 	{CommandReceive, "queue.receive", OperationNonReplicated, PlaneLocal},
+	{CommandFetchTopics, "reader.fetch_topics", OperationNonReplicated, PlaneLocal},
 	{CommandResetPassword, "user.reset_password", OperationResetPassword, PlaneMetadata},
 	{CommandGetUserTokens, "user.token_list", OperationNonReplicated, PlaneLocal},
 	{CommandCreateUserToken, "user.token_create", OperationCreateUserToken, PlaneMetadata},
@@ -266,7 +268,7 @@ func (c Command) Since012() bool {
 }
 
 // ForReaders reports whether the command is one of galgo's for reading several partitions in protocol 0.11.
-func (c Command) ForReaders() bool { return c >= CommandFetch && c <= CommandReceive }
+func (c Command) ForReaders() bool { return c >= CommandFetch && c <= CommandFetchTopics }
 
 // RetiredIn012 reports whether protocol 0.12 has removed the command.
 func (c Command) RetiredIn012() bool {

@@ -39,6 +39,7 @@ var requestCoders = []codectest.Coder{
 	codectest.Body("route", DecodeRouteRequest, codectest.Prefix),
 	codectest.Body("deferred poll", DecodeDeferredPollRequest, codectest.Lenient),
 	codectest.Body("fetch", DecodeFetchRequest, codectest.Lenient),
+	codectest.Body("fetch of topics", DecodeFetchTopicsRequest, codectest.Lenient),
 	codectest.Body("flush", DecodeFlushRequest, codectest.Lenient),
 	codectest.Body("get offset", DecodeGetOffsetRequest, codectest.Lenient),
 	codectest.Body("store offset", DecodeStoreOffsetRequest, codectest.Lenient),
