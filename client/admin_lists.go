@@ -1,7 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"galgo"
 	"galgo/internal/api/adminapi"
@@ -41,4 +43,44 @@ func (a Admin) Group(ctx context.Context, name string) (WholeGroup, error) {
 		return WholeGroup{}, err
 	}
 	return ask[WholeGroup](ctx, a.c, call, adminapi.GetWholeGroup, name)
+}
+
+// GroupFilter selects consumer groups by names. An empty one selects all.
+type GroupFilter struct {
+	Stream string
+	Topic  string // within its stream
+	Name   string
+}
+
+// GroupsWithPartitions is [Admin.Groups] with the partitions of each topic, for some groups. Each has only the selected topics.
+func (a Admin) GroupsWithPartitions(ctx context.Context, f GroupFilter) ([]WholeGroup, error) {
+	r := adminapi.GroupsRequest{Partitions: true, Stream: f.Stream, Topic: f.Topic, Name: f.Name}
+	all, err := pages(ctx, a.c, "list groups", adminapi.ListWholeGroups, &r, &r.PageRequest)
+	if err != nil || len(all.Groups) == 0 || all.Groups[0].Topics[0].Partitions != nil {
+		return all.Groups, err
+	}
+	return a.describeEach(ctx, all.Groups, f)
+}
+
+// describeEach serves a rolling upgrade, in which a node of release 0.5.0 lists all groups, and without partitions.
+func (a Admin) describeEach(ctx context.Context, groups []WholeGroup, f GroupFilter) ([]WholeGroup, error) {
+	var wanted []*WholeGroup
+	for i := range groups {
+		if cmp.Or(f.Name, groups[i].Name) == groups[i].Name {
+			wanted = append(wanted, &groups[i])
+		} else {
+			groups[i].Topics = nil
+		}
+	}
+	err := together(wanted, func(g *WholeGroup) (err error) {
+		*g, err = a.Group(ctx, g.Name)
+		g.Members, g.Topics = nil, slices.DeleteFunc(g.Topics, func(t WholeGroupTopic) bool {
+			return cmp.Or(f.Stream, t.Stream) != t.Stream || cmp.Or(f.Topic, t.Topic) != t.Topic
+		})
+		if refused(err, galgo.CodeConsumerGroupNameNotFound) {
+			return nil
+		}
+		return err
+	})
+	return slices.DeleteFunc(groups, func(g WholeGroup) bool { return len(g.Topics) == 0 }), err
 }

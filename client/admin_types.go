@@ -171,7 +171,7 @@ type WholeGroupTopic struct {
 	// name, it counts only once the group has joined or committed there.
 	Restoring  bool                  `json:"restoring,omitempty"`
 	UnusedCopy bool                  `json:"unused_copy,omitempty"`
-	Partitions []WholeGroupPartition `json:"partitions,omitzero"` // only from [Admin.Group]
+	Partitions []WholeGroupPartition `json:"partitions,omitzero"` // not from [Admin.Groups]
 }
 
 // WholeGroupPartition is a group in one partition.

@@ -33,6 +33,8 @@ type Topic struct {
 	CatchingUp bool
 	// Restoring means that the topic is being restored from a backup. Its counts are too low, and its sends and reads wait.
 	Restoring bool
+	// MayHideMessages means that MessagesCount may include messages of aborted or open transactions. [Client.TopicRetention] counts them.
+	MayHideMessages bool
 	// Mirror names the mirror that copies the topic from another cluster. Until it is promoted, sends fail with
 	// [galgo.CodeTopicMirrored].
 	Mirror string
@@ -71,23 +73,34 @@ func TopicOption(key string, value galgo.Value) galgo.Header {
 func topicOf(t schema.TopicInfo) Topic {
 	explicit, _ := t.Options.Entries() // well formed, as it comes from a decoder
 	derived, _ := t.DerivedOptions.Entries()
-	mirror, partitionBytes := "", galgo.Never
-	for _, o := range derived {
-		switch string(o.Key.Data) {
-		case schema.MarkMirror:
-			mirror = o.Value.String()
-		case schema.MarkPartitionBytes:
-			partitionBytes, _ = o.Value.Uint64() // The server writes a number.
-		}
-	}
-	derived = slices.DeleteFunc(derived, func(o galgo.Header) bool { return schema.IsMark(string(o.Key.Data)) })
-	return Topic{
+	topic := Topic{
 		ID: t.ID, Name: t.Name, CreatedAt: t.CreatedAt, PartitionsCount: t.PartitionsCount,
 		MessageExpiry: t.MessageExpiry, Compression: t.Compression, MaxSize: t.MaxTopicSize,
-		Size: t.Size, MessagesCount: t.MessagesCount, Options: explicit, DefaultOptions: derived,
-		CatchingUp: t.HasMark(schema.MarkCatchingUp), Restoring: t.HasMark(schema.MarkRestoring), Mirror: mirror,
-		RetentionBytes: partitionBytes, DeletesUnread: t.HasMark(schema.MarkDeletesUnread),
+		Size: t.Size, MessagesCount: t.MessagesCount, Options: explicit, RetentionBytes: galgo.Never,
 	}
+	topic.DefaultOptions = slices.DeleteFunc(derived, topic.takeMark)
+	return topic
+}
+
+// takeMark reports whether a derived option is a mark, and sets its field.
+func (t *Topic) takeMark(o galgo.Header) bool {
+	switch string(o.Key.Data) {
+	case schema.MarkCatchingUp:
+		t.CatchingUp = true
+	case schema.MarkRestoring:
+		t.Restoring = true
+	case schema.MarkDeletesUnread:
+		t.DeletesUnread = true
+	case schema.MarkMayHide:
+		t.MayHideMessages = true
+	case schema.MarkMirror:
+		t.Mirror = o.Value.String()
+	case schema.MarkPartitionBytes:
+		t.RetentionBytes, _ = o.Value.Uint64() // The server writes a number.
+	default:
+		return false
+	}
+	return true
 }
 
 func topicsOf(infos []schema.TopicInfo) []Topic {

@@ -189,9 +189,13 @@ func (q *Query) describedTopics(s *metadata.Stream) []*metadata.Topic {
 func (q *Query) topicInfo(t *metadata.Topic) schema.TopicInfo {
 	info := metadata.TopicInfo(t)
 	info.AddDurabilityOptions()
-	var catchingUp bool
-	if info.Size, info.MessagesCount, catchingUp = q.sumOfTopic(t); catchingUp {
+	sum := TotalsOf(q, t)
+	info.Size, info.MessagesCount = sum.Bytes, sum.Messages
+	if sum.CatchingUp {
 		info.AddMark(schema.MarkCatchingUp)
+	}
+	if sum.MayHide {
+		info.AddMark(schema.MarkMayHide)
 	}
 	if q.view.IsRestoring(t) {
 		info.AddMark(schema.MarkRestoring)

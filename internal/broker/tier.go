@@ -34,6 +34,7 @@ type TopicTotals struct {
 	Bytes, Messages uint64
 	SentBytes       uint64 // see TopicRetention
 	CatchingUp      bool
+	MayHide         bool // see schema.MarkMayHide
 	Tier            *adminapi.TierSizes
 }
 
@@ -52,6 +53,7 @@ func totalsBy(view *metadata.View, t *metadata.Topic, stats func(*metadata.Parti
 		f := stats(p)
 		sum.Bytes, sum.Messages, sum.CatchingUp = sum.Bytes+f.SizeBytes, sum.Messages+f.Messages, sum.CatchingUp || f.CatchingUp
 		shrinkage, rewritten = shrinkage+f.Shrinkage, rewritten || f.CleanedAt > 0
+		sum.MayHide = sum.MayHide || f.Ranges > 0 || f.Beyond.Unstable > 0
 		if !f.Unknown {
 			addToTier(&tier, &f, tiered)
 		}

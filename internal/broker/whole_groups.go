@@ -47,7 +47,10 @@ func (q *Query) partsByName(wanted func(*metadata.ConsumerGroup) bool) map[strin
 
 // WholeGroups lists the whole groups whose names, or those of their topics, match the request.
 func (q *Query) WholeGroups(m *groups.LagMeter, r adminapi.GroupsRequest) (adminapi.GroupPage, galgo.Code) {
-	all := q.partsByName(func(*metadata.ConsumerGroup) bool { return true })
+	if r.Partitions && r.ByLag {
+		return adminapi.GroupPage{}, galgo.CodeInvalidCommand
+	}
+	all := q.partsByName(func(g *metadata.ConsumerGroup) bool { return q.isSelected(g, &r) })
 	matches := r.Matcher()
 	maps.DeleteFunc(all, func(name string, parts []Entry) bool {
 		return !matches(name) && !slices.ContainsFunc(parts, func(e Entry) bool { return matches(e.FullName()) })
@@ -56,22 +59,48 @@ func (q *Query) WholeGroups(m *groups.LagMeter, r adminapi.GroupsRequest) (admin
 	if !r.ByLag { // Only this order lets it measure one page alone.
 		names, page.Next = adminapi.PageOf(names, func(name string) adminapi.Cursor { return adminapi.Cursor(name) }, r.PageRequest)
 	}
-	size := 0
-	for _, name := range names {
-		size += len(all[name]) * topicSize
+	size, partitions := 0, 0
+	for i, name := range names {
+		if partitions >= pagePartitions {
+			names, page.Next = names[:i], adminapi.Cursor(names[i-1])
+			break
+		}
+		for _, e := range all[name] {
+			size += topicSize
+			if r.Partitions {
+				size, partitions = size+int(e.Topic.Partitions)*groupSize, partitions+int(e.Topic.Partitions)
+			}
+		}
 	}
 	if !q.Reserve(size) {
 		return adminapi.GroupPage{}, galgo.CodeTransientNotAccepted
 	}
 	ctx, cancel := context.WithTimeout(q.ctx, lagTimeout)
 	defer cancel()
-	for _, name := range names {
-		page.Groups = append(page.Groups, q.describeGroup(ctx, m, all[name], false))
+	clock := q.conn.broker.clock
+	halfTime := clock.Now().Add(lagTimeout / 2)
+	for i, name := range names {
+		if r.Partitions && i > 0 && clock.Now().After(halfTime) { // The next page has time of its own, so no lag is left unknown.
+			page.Next = adminapi.Cursor(names[i-1])
+			break
+		}
+		page.Groups = append(page.Groups, q.describeGroup(ctx, m, all[name], r.Partitions))
 	}
 	if r.ByLag {
 		page.Groups, page.Next = adminapi.PageOf(page.Groups, lagKey, r.PageRequest)
 	}
 	return page, galgo.CodeOK
+}
+
+// pagePartitions is the number of partitions from which a page of groups takes no further one.
+const pagePartitions = 10_000
+
+func (q *Query) isSelected(g *metadata.ConsumerGroup, r *adminapi.GroupsRequest) bool {
+	if r.Name != "" && g.Name != r.Name || r.Topic != "" && q.view.TopicOfGroup(g).Name != r.Topic {
+		return false
+	}
+	stream, _ := q.view.Stream(galgo.NumericID(g.Stream))
+	return r.Stream == "" || stream.Name == r.Stream
 }
 
 func lagKey(g adminapi.WholeGroup) adminapi.Cursor {

@@ -21,11 +21,19 @@ type topicIDs struct{ stream, topic galgo.Identifier }
 
 // useTopic is findTopic for a command that goes on to send or read.
 func useTopic(ctx context.Context, e *env, c *client.Client, name string) (client.TopicRef, error) {
-	ref, err := findTopic(ctx, c, name)
-	if err == nil {
+	refs, err := useTopics(ctx, e, c, []string{name})
+	return refs[0], err
+}
+
+func useTopics(ctx context.Context, e *env, c *client.Client, names []string) ([]client.TopicRef, error) {
+	refs, err := askEach(ctx, names, func(ctx context.Context, name string) (client.TopicRef, error) { return findTopic(ctx, c, name) })
+	if err != nil {
+		return refs, err
+	}
+	for _, ref := range refs {
 		e.topics = append(e.topics, topicIDs{galgo.NamedID(ref.Stream), galgo.NamedID(ref.Topic)})
 	}
-	return ref, err
+	return refs, nil
 }
 
 // restoreBehind returns the error to report instead of err if a restore is its cause, and otherwise nil.

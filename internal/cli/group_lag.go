@@ -1,17 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
-	"galgo"
 	"galgo/client"
-	"galgo/internal/api/position"
-	"galgo/internal/api/topicname"
 	"galgo/internal/api/when"
 	"galgo/internal/cli/escape"
 	"galgo/internal/cli/human"
@@ -143,33 +140,73 @@ func groupLag(ctx context.Context, e *env, c *client.Client, over int64, args []
 	if group != nil {
 		return printWholeLag(e, *group, over)
 	}
-	ids, err := resolvePath(ctx, c, args)
+	groups, err := groupsAt(ctx, c, args)
 	if err != nil {
 		return err
 	}
 	views, slow := []lagView{}, []error(nil)
-	err = eachGroup(ctx, c, ids, func(g groupRef) error {
+	for _, g := range byTopic(groups) {
 		if g.topic.Restoring {
-			e.say(lagOfRestoring, g.group.Name, topicname.Join(g.stream.Name, g.topic.Name))
-			return nil
+			e.say(lagOfRestoring, g.name, g.topic.Name)
+			continue
 		}
-		lags, total, err := g.lag(ctx, c, time.Now())
+		var total lagTotal
+		views, err = g.appendLags(views, &total)
+		if err != nil {
+			return err
+		}
 		if total.atMost || total.partial() {
-			e.say("Group %s is %v behind in %s.", g.group.Name, total, topicname.Join(g.stream.Name, g.topic.Name))
+			e.say("Group %s is %v behind in %s.", g.name, total, g.topic.Name)
 		}
-		behind := checkLag(fmt.Sprintf("%s of topic %s of stream %s", g.group.Name, g.topic.Name, g.stream.Name), total, over)
-		if behind != nil && g.isUnusedCopy(ctx, c) {
-			e.say(lagOfUnusedCopy, g.group.Name, topicname.Join(g.stream.Name, g.topic.Name))
+		behind := checkLag(g.name+" of topic "+g.topic.Name, total, over)
+		if behind != nil && g.topic.UnusedCopy {
+			e.say(lagOfUnusedCopy, g.name, g.topic.Name)
 		} else {
 			slow = append(slow, behind)
 		}
-		views = append(views, lags...)
-		return err
-	})
-	if err != nil {
-		return err
 	}
 	return errors.Join(e.print(views, lagTable(views, e.humanized())), errors.Join(slow...))
+}
+
+// groupInTopic is a consumer group in one of its topics.
+type groupInTopic struct {
+	name  string
+	topic *client.WholeGroupTopic
+}
+
+// byTopic sorts by stream and topic, and keeps the order of the groups within each.
+func byTopic(groups []client.WholeGroup) (all []groupInTopic) {
+	for _, g := range groups {
+		for i := range g.Topics {
+			all = append(all, groupInTopic{g.Name, &g.Topics[i]})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b groupInTopic) int {
+		return cmp.Or(cmp.Compare(a.topic.Stream, b.topic.Stream), cmp.Compare(a.topic.Topic, b.topic.Topic))
+	})
+	return all
+}
+
+// appendLags appends the lag in each partition, and adds it to total.
+func (g groupInTopic) appendLags(views []lagView, total *lagTotal) ([]lagView, error) {
+	for _, p := range g.topic.Partitions {
+		if p.Lag == nil && !p.NoCommit && !g.topic.UnusedCopy {
+			return nil, fmt.Errorf("the node cannot read partition %d of topic %s now: try again, or at another node", p.Partition, escape.Text(g.topic.Name))
+		}
+		v := lagView{Stream: g.topic.Stream, Topic: g.topic.Topic, Group: g.name, Partition: p.Partition, NoCommit: p.NoCommit, Unknown: p.Lag == nil, Age: ageOf(p.Backlog)}
+		if !v.Unknown {
+			v.Lag, v.AtMost = *p.Lag, p.AtMost
+		}
+		if p.NoCommit {
+			v.End, v.first = p.End, p.First
+		}
+		if v.Age != nil {
+			v.Oldest = when.Timestamp(uint64(p.OldestUnread.UnixMicro()))
+		}
+		total.add(&v)
+		views = append(views, v)
+	}
+	return views, nil
 }
 
 // checkLag returns an error if the total lag of a group exceeds --over, or may do so.
@@ -184,38 +221,26 @@ func checkLag(group string, total lagTotal, over int64) error {
 	return fmt.Errorf("group %s is %s behind, more than %s", escape.Text(group), total, human.Number(uint64(over)))
 }
 
-func printWholeLag(e *env, g client.WholeGroup, over int64) error {
+func printWholeLag(e *env, g client.WholeGroup, over int64) (err error) {
 	views, total, topics := []lagView{}, lagTotal{}, uint64(0)
 	for _, t := range g.Topics {
+		sum := &total
 		switch {
 		case t.Restoring:
 			e.say(lagOfRestoring, g.Name, t.Name)
 			continue
 		case t.UnusedCopy:
 			e.say(lagOfUnusedCopy, g.Name, t.Name)
+			sum = new(lagTotal)
 		default:
 			topics++
 		}
-		for _, p := range t.Partitions {
-			if p.Lag == nil && !p.NoCommit && !t.UnusedCopy {
-				return fmt.Errorf("the node cannot read partition %d of topic %s now: try again, or at another node", p.Partition, escape.Text(t.Name))
-			}
-			v := lagView{Stream: t.Stream, Topic: t.Topic, Group: g.Name, Partition: p.Partition, NoCommit: p.NoCommit, Age: ageOf(p.Backlog)}
-			if v.Unknown = p.Lag == nil; !v.Unknown {
-				v.Lag, v.AtMost = *p.Lag, p.AtMost
-			}
-			if p.NoCommit {
-				v.End, v.first = p.End, p.First
-			}
-			if v.Age != nil {
-				v.Oldest = when.Timestamp(uint64(p.OldestUnread.UnixMicro()))
-			}
-			if views = append(views, v); !t.UnusedCopy {
-				total.add(&v)
-			}
+		views, err = groupInTopic{g.Name, &t}.appendLags(views, sum)
+		if err != nil {
+			return err
 		}
 	}
-	err := e.print(views, lagTable(views, e.humanized()))
+	err = e.print(views, lagTable(views, e.humanized()))
 	e.say("Group %s is %s behind in %s.", g.Name, total, human.Count(topics, "topic"))
 	return errors.Join(err, checkLag(g.Name, total, over))
 }
@@ -242,159 +267,4 @@ func ageCell(seconds *int64) any {
 		return "-"
 	}
 	return dualCell{human.PlainDuration(uint64(*seconds)*1e6) + " ago", human.Age(uint64(*seconds)) + " ago"}
-}
-
-// groupRef is a consumer group with its topic and stream.
-type groupRef struct {
-	stream client.Stream
-	topic  client.TopicDetails
-	group  client.GroupInfo
-}
-
-// eachGroup calls do for each consumer group that ids select. ids is a stream, a topic and a group;
-// nil selects all.
-func eachGroup(ctx context.Context, c *client.Client, ids [3]*galgo.Identifier, do func(groupRef) error) error {
-	streams, err := streamsOf(ctx, c, ids[0])
-	if err != nil {
-		return err
-	}
-	for _, s := range streams {
-		topics, err := topicsOf(ctx, c, galgo.NumericID(s.ID), ids[1])
-		if err != nil {
-			return err
-		}
-		for _, t := range topics {
-			groups, err := groupsOf(ctx, c, galgo.NumericID(s.ID), galgo.NumericID(t.ID), ids[2])
-			if err != nil {
-				return err
-			}
-			for _, g := range groups {
-				if err := do(groupRef{s, t, g}); err != nil {
-					return err
-				}
-			}
-		}
-	}
-	return nil
-}
-
-func streamsOf(ctx context.Context, c *client.Client, id *galgo.Identifier) ([]client.Stream, error) {
-	if id == nil {
-		return c.Streams(ctx)
-	}
-	d, err := c.Stream(ctx, *id)
-	return []client.Stream{d.Stream}, err
-}
-
-func topicsOf(ctx context.Context, c *client.Client, stream galgo.Identifier, id *galgo.Identifier) (all []client.TopicDetails, err error) {
-	ids := []galgo.Identifier{}
-	if id != nil {
-		ids = append(ids, *id)
-	} else {
-		topics, err := c.Topics(ctx, stream)
-		if err != nil {
-			return nil, err
-		}
-		for _, t := range topics {
-			ids = append(ids, galgo.NumericID(t.ID))
-		}
-	}
-	for _, id := range ids {
-		d, err := completeTopic(ctx, c, stream, id) // the list of topics omits their partitions
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, d)
-	}
-	return all, nil
-}
-
-func groupsOf(ctx context.Context, c *client.Client, stream, topic galgo.Identifier, id *galgo.Identifier) ([]client.GroupInfo, error) {
-	if id == nil {
-		return c.ConsumerGroups(ctx, stream, topic)
-	}
-	d, err := c.ConsumerGroup(ctx, stream, topic, *id)
-	return []client.GroupInfo{d.GroupInfo}, err
-}
-
-// isUnusedCopy reports false if the server cannot tell, so that the lag counts.
-func (g *groupRef) isUnusedCopy(ctx context.Context, c *client.Client) bool {
-	whole, _ := c.Admin().Group(ctx, g.group.Name)
-	return slices.ContainsFunc(whole.Topics, func(t client.WholeGroupTopic) bool {
-		return t.UnusedCopy && t.Stream == g.stream.Name && t.Topic == g.topic.Name
-	})
-}
-
-// lagsAtATime is how many partitions wait for the object store together. The smallest cache of a server still has their
-// cold messages when their times are read.
-const lagsAtATime = 8
-
-// findAge reads the next message, because only that has its time.
-func (v *lagView) findAge(ctx context.Context, p partitionRef, next position.Spot, now time.Time) error {
-	if next.Unread() == 0 {
-		return nil
-	}
-	next, err := p.find(ctx, galgo.FromOffset(next.Offset))
-	if err == nil && next.Unread() > 0 && next.Time > 0 {
-		v.Oldest, v.Age = when.Timestamp(next.Time), new(position.Age(next.Time, now))
-	}
-	return err
-}
-
-// lag returns the lag of the group in each partition, and the total.
-func (g *groupRef) lag(ctx context.Context, c *client.Client, now time.Time) (all []lagView, total lagTotal, err error) {
-	group := galgo.Consumer{Kind: galgo.ConsumerGroup, ID: galgo.NumericID(g.group.ID)}
-	topic := partitionRef{client: c, stream: galgo.NumericID(g.stream.ID), topic: galgo.NumericID(g.topic.ID)}
-	uncommitted, assigned, err := uncommittedIn(ctx, topic, group.ID)
-	if err != nil {
-		return nil, total, err
-	}
-	var unread []client.OffsetRange
-	var ids []uint32
-	for _, partition := range g.topic.Partitions {
-		ids = append(ids, partition.ID)
-	}
-	for some := range slices.Chunk(ids, lagsAtATime) {
-		spots, stored, err := topic.nextAll(ctx, group, some)
-		if err != nil {
-			return nil, total, err
-		}
-		for i, next := range spots {
-			v := lagView{Stream: g.stream.Name, Topic: g.topic.Name, Group: g.group.Name, Partition: some[i]}
-			if _, listed := slices.BinarySearch(uncommitted, v.Partition); listed && !stored[i] {
-				v.NoCommit, v.End, v.Unknown = true, new(next.End), !assigned[v.Partition]
-				v.first = next.Offset
-			}
-			if v.Unknown {
-				next.Offset = next.End
-			}
-			unread = append(unread, client.OffsetRange{Partition: v.Partition, From: next.Offset, To: next.End})
-			if err := v.findAge(ctx, topic.withPartition(v.Partition), next, now); err != nil {
-				return nil, total, err
-			}
-			all = append(all, v)
-		}
-	}
-	counts, err := topic.count(ctx, unread...)
-	for i, n := range counts {
-		all[i].Lag, all[i].AtMost = n.Messages, n.AtMost || all[i].NoCommit && n.Messages > 0
-		total.add(&all[i])
-	}
-	return all, total, err
-}
-
-// uncommittedIn returns the partitions in which a group of Kafka clients has no commit, and which of them have a member.
-func uncommittedIn(ctx context.Context, t partitionRef, group galgo.Identifier) (ids []uint32, assigned map[uint32]bool, err error) {
-	ids, err = t.client.UncommittedPartitions(ctx, t.stream, t.topic, group)
-	if len(ids) == 0 {
-		return nil, nil, err
-	}
-	details, err := t.client.ConsumerGroup(ctx, t.stream, t.topic, group)
-	assigned = map[uint32]bool{}
-	for _, m := range details.Members {
-		for _, id := range m.Partitions {
-			assigned[id] = true
-		}
-	}
-	return ids, assigned, err
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 
+	"galgo"
 	"galgo/client"
 	"galgo/internal/api/topicname"
 )
@@ -66,4 +67,53 @@ func lagOfTwoNames(ctx context.Context, c *client.Client, args []string) (path [
 		return withGroup, nil
 	}
 	return args, nil
+}
+
+// groupsAt returns the groups that [STREAM [TOPIC [GROUP]]] select.
+func groupsAt(ctx context.Context, c *client.Client, path []string) ([]client.WholeGroup, error) {
+	ids, err := resolvePath(ctx, c, path)
+	if err != nil {
+		return nil, err
+	}
+	filter, err := filterAt(ctx, c, ids)
+	if err != nil {
+		return nil, err
+	}
+	groups, err := c.Admin().GroupsWithPartitions(ctx, filter)
+	if err != nil || len(groups) > 0 {
+		return groups, err
+	}
+	// The list leaves out what the user may not see. A monitor without permissions must not take that for no lag.
+	switch len(path) {
+	case 0:
+		_, err = c.Streams(ctx)
+	case 1:
+		_, err = c.Topics(ctx, *ids[0])
+	default:
+		_, err = c.ConsumerGroups(ctx, *ids[0], *ids[1])
+	}
+	return nil, err
+}
+
+// filterAt finds the names of a stream, a topic and a group, which may be given by ids.
+func filterAt(ctx context.Context, c *client.Client, ids [3]*galgo.Identifier) (f client.GroupFilter, err error) {
+	switch {
+	case ids[0] == nil:
+		return f, nil
+	case ids[1] == nil:
+		s, err := c.Stream(ctx, *ids[0])
+		return client.GroupFilter{Stream: s.Name}, err
+	}
+	f.Stream, f.Topic = ids[0].Name, ids[1].Name
+	if f.Stream == "" || f.Topic == "" {
+		var ref client.TopicRef
+		ref, err = c.FindTopicIn(ctx, *ids[0], *ids[1])
+		f.Stream, f.Topic = ref.Stream, ref.Topic
+	}
+	if err != nil || ids[2] == nil {
+		return f, err
+	}
+	g, err := c.ConsumerGroup(ctx, *ids[0], *ids[1], *ids[2])
+	f.Name = g.Name
+	return f, err
 }

@@ -19,6 +19,7 @@ type consumeFlags struct {
 	partitions              []string
 	count                   uint64
 	clock                   position.Clock
+	patterns                topicPatterns
 	search                  searchFlags
 	decode                  decodeFlags
 }
@@ -30,6 +31,7 @@ func consumeCommand() *command {
 		long: `Print the value of each message on a line, from all partitions, until the place
 of --to or else until it is interrupted. Each partition is printed in order.
 --output json prints whole messages, which galgo topic import reads.
+Without --to, a pattern also takes the topics that are created later.
 
 A place is start, end, an offset such as 17, a number of messages before the end
 such as -10, or a time. It applies to each partition. A time is "1h ago" or 1h,
@@ -54,6 +56,7 @@ stopped, and commits what it has printed or filtered out.
 			fs.Uint64VarP(&f.count, "count", "n", 0, "stop after printing this many messages")
 			acceptCommas(fs, "count")
 			fs.StringVar(&f.format, "format", "", `what to print for each message (default: %v\n)`)
+			f.patterns.register(fs)
 			f.search.register(fs)
 			f.decode.register(fs)
 			aliasFlags(fs, map[string]string{"partitions": "partition"})
@@ -71,17 +74,9 @@ func (f *consumeFlags) run(ctx context.Context, e *env, topics []string) error {
 		return err
 	}
 	return e.with(ctx, func(limited context.Context, c *client.Client) error {
-		for _, name := range topics {
-			topic, err := useTopic(limited, e, c, name)
-			if err != nil {
-				return err
-			}
-			f.noteTimes(limited, e, c, topic)
-			for _, p := range cfg.Partitions {
-				if p >= topic.Partitions {
-					return errNoPartition(topic, p)
-				}
-			}
+		err := f.findTopics(limited, e, c, &cfg)
+		if err != nil {
+			return err
 		}
 		if f.to == "" && f.count == 0 && isTerminal(e.program.Stderr) {
 			e.say("Reading until Ctrl-C; --to end stops at the last message.")
@@ -93,7 +88,7 @@ func (f *consumeFlags) run(ctx context.Context, e *env, topics []string) error {
 				return nil
 			}
 		}
-		err := r.run(ctx, cfg) // without a deadline
+		err = r.run(ctx, cfg) // without a deadline
 		if err == nil && cfg.End == client.End() {
 			noteHeldMessages(ctx, e, c, cfg.Topics)
 		}
@@ -116,12 +111,38 @@ func (f *consumeFlags) readingInto(e *env, out *recordPrinter) (func(c *client.C
 	}, cmp.Or(badFilter, badSchema)
 }
 
-// noteTimes says what the times of the flags may miss in a topic.
-func (f *consumeFlags) noteTimes(ctx context.Context, e *env, c *client.Client, topic client.TopicRef) {
-	for _, µs := range f.times {
-		if noteClocks(ctx, e, partitionOfTopic(c, topic), topic.Partitions, µs) {
-			break
+// findTopics expands the patterns, and checks that the topics and partitions exist.
+func (f *consumeFlags) findTopics(ctx context.Context, e *env, c *client.Client, cfg *client.ReaderConfig) error {
+	err := f.patterns.expand(ctx, e, c, cfg)
+	if err != nil {
+		return err
+	}
+	topics, err := useTopics(ctx, e, c, cfg.Topics)
+	if err != nil {
+		return err
+	}
+	for _, topic := range topics {
+		for _, p := range cfg.Partitions {
+			if p >= topic.Partitions {
+				return errNoPartition(topic, p)
+			}
 		}
+	}
+	f.noteTimes(ctx, e, c, topics...)
+	return nil
+}
+
+// noteTimes says what the times of the flags may miss. It looks at the first few partitions.
+func (f *consumeFlags) noteTimes(ctx context.Context, e *env, c *client.Client, topics ...client.TopicRef) {
+	left := uint32(clockNotePartitions)
+	for _, topic := range topics {
+		partitions := min(topic.Partitions, left)
+		for _, µs := range f.times {
+			if noteClocks(ctx, e, partitionOfTopic(c, topic), partitions, µs) {
+				return
+			}
+		}
+		left -= partitions
 	}
 }
 

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"bufio"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -27,7 +29,8 @@ func (e *env) print(v any, t table) error {
 		return e.printJSON(v)
 	}
 	humanized := e.humanized()
-	w := tabwriter.NewWriter(e.program.Stdout, 0, 0, 2, ' ', 0)
+	buffered := bufio.NewWriterSize(e.program.Stdout, 64<<10) // A tabwriter writes each cell and each padding apart.
+	w := tabwriter.NewWriter(buffered, 0, 0, 2, ' ', 0)
 	for _, row := range t {
 		cells := make([]string, len(row))
 		for i, cell := range row {
@@ -35,7 +38,7 @@ func (e *env) print(v any, t table) error {
 		}
 		fmt.Fprintln(w, strings.Join(cells, "\t"))
 	}
-	return w.Flush()
+	return cmp.Or(w.Flush(), buffered.Flush())
 }
 
 func (e *env) printJSON(v any) error {

@@ -25,7 +25,7 @@ Exit status: 0 done, 1 failed, 2 wrong usage, 3 not found, 4 denied,
 5 no connection, 6 outcome unknown, 7 exists already, 130 interrupted.`,
 		subs: slices.Concat(
 			grouped(groupRun, devCommand(), serverCommand(), configCommand(), demoCommand()),
-			grouped(groupMessages, produceCommand(), withTopicPatterns(consumeCommand()), workCommand()),
+			grouped(groupMessages, produceCommand(), consumeCommand(), workCommand()),
 			grouped(groupTopics, streamCommand(), topicCommand(), schemaCommand(), partitionCommand(), segmentCommand(), groupCommand(), queueCommand(), offsetCommand(), transactionCommand(), optionsCommand()),
 			grouped(groupAccess, userCommand(), aclCommand(), tokenCommand(), auditCommand(), loginCommand(), logoutCommand(), sessionCommand(), contextCommand(), meCommand()),
 			grouped(groupCluster, healthCommand(), pingCommand(), statsCommand(), clientCommand(), clusterCommand(), nodeCommand(), backupCommand(), restoreCommand(), storeCommand(), mirrorCommand()),

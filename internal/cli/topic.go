@@ -170,13 +170,17 @@ func allTopics(ctx context.Context, c *client.Client) (all []namedTopic, err err
 	if err != nil {
 		return nil, err
 	}
-	for _, s := range streams {
+	byStream, err := askEach(ctx, streams, func(ctx context.Context, s client.Stream) ([]namedTopic, error) {
 		topics, err := topicsIn(ctx, c, galgo.NamedID(s.Name))
-		if err != nil && !isMissing(err) { // The stream may have been deleted meanwhile.
-			return nil, err
+		if isMissing(err) { // The stream has been deleted meanwhile.
+			return nil, nil
 		}
-		all = append(all, topics...)
+		return topics, err
+	})
+	if err != nil {
+		return nil, err
 	}
+	all = slices.Concat(byStream...)
 	slices.SortFunc(all, func(a, b namedTopic) int { return strings.Compare(a.fullName, b.fullName) })
 	return all, nil
 }
@@ -185,6 +189,13 @@ func topicsIn(ctx context.Context, c *client.Client, stream galgo.Identifier) ([
 	topics, err := c.Topics(ctx, stream)
 	if err != nil {
 		return nil, err
+	}
+	if stream.Kind == galgo.IdentifierNumeric && len(topics) > 0 { // With its name, the full names need no further request.
+		first, err := c.FindTopicIn(ctx, stream, galgo.NumericID(topics[0].ID))
+		if err != nil {
+			return nil, err
+		}
+		stream = galgo.NamedID(first.Stream)
 	}
 	named := make([]namedTopic, len(topics))
 	for i, t := range topics {

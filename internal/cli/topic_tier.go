@@ -71,12 +71,16 @@ func noteSingleCopy(e *env, s *client.TierSizes) {
 
 // addTierColumns fetches the sizes of the topics with local_retention. Only people get the columns, because scripts rely on theirs.
 func addTierColumns(ctx context.Context, e *env, c *client.Client, t table, topics []namedTopic) {
-	found := false
-	for i := range topics {
-		if v := &topics[i]; slices.ContainsFunc(v.Options, isLocalRetention) && !v.isIncomplete() {
-			r, _ := c.TopicRetention(ctx, v.stream, galgo.NumericID(v.ID)) // After an error the list is right without them.
-			v.tier, found = r.Tier, found || r.Tier != nil
+	var tiered []namedTopic
+	var places []int
+	for i, v := range topics {
+		if slices.ContainsFunc(v.Options, isLocalRetention) && !v.isIncomplete() {
+			tiered, places = append(tiered, v), append(places, i)
 		}
+	}
+	found := false
+	for i, r := range retentionOfEach(ctx, c, tiered) {
+		topics[places[i]].tier, found = r.Tier, found || r.Tier != nil
 	}
 	if !found || !e.humanized() {
 		return

@@ -44,11 +44,16 @@ func listTransactions(ctx context.Context, e *env, _ []string) error {
 
 // noteHeldMessages explains why a read to the end has left out messages. It ignores errors, because the read has succeeded.
 func noteHeldMessages(ctx context.Context, e *env, c *client.Client, topics []string) {
+	topics = slices.Sorted(slices.Values(topics))
+	wasRead := func(topic string) bool {
+		_, found := slices.BinarySearch(topics, topic)
+		return found
+	}
 	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
 	defer cancel()
 	all, _ := c.Admin().Transactions(ctx)
 	for _, t := range all {
-		if t.Held > 0 && slices.ContainsFunc(t.Topics, func(topic string) bool { return slices.Contains(topics, topic) }) {
+		if t.Held > 0 && slices.ContainsFunc(t.Topics, wasRead) {
 			e.say("Later messages wait for the open transaction of %q; see galgo transaction list.", t.ID)
 			return
 		}

@@ -26,6 +26,12 @@ type GroupInTopic struct {
 type GroupsRequest struct {
 	PageRequest
 	ByLag bool `json:"by_lag,omitempty"` // the highest first; otherwise by name
+	// Partitions adds those of each topic. A page then ends early if they are many, or slow to read.
+	Partitions bool `json:"partitions,omitempty"`
+	// These leave out the groups in other streams, in topics with other names within their streams, and with other names.
+	Stream string `json:"stream,omitempty"`
+	Topic  string `json:"topic,omitempty"`
+	Name   string `json:"name,omitempty"`
 }
 
 // GroupPage is a part of the list of whole groups.
@@ -77,7 +83,7 @@ type WholeGroupTopic struct {
 	// name, it counts only once the group has joined or committed there.
 	Restoring  bool                  `json:"restoring,omitempty"`
 	UnusedCopy bool                  `json:"unused_copy,omitempty"`
-	Partitions []WholeGroupPartition `json:"partitions,omitzero"` // only from [Admin.Group]
+	Partitions []WholeGroupPartition `json:"partitions,omitzero"` // not from [Admin.Groups]
 }
 
 // WholeGroupPartition is a group in one partition.

@@ -19,13 +19,15 @@ const (
 	MarkMirror = "mirror"
 	// MarkDeletesUnread says that the topic has a limit, and not ConfigKeepUnread, which Iggy's clients take for granted.
 	MarkDeletesUnread = "deletes_unread"
+	// MarkMayHide says that the count of messages may include some of aborted or open transactions.
+	MarkMayHide = "may_hide_messages"
 	// MarkPartitionBytes has ConfigRetentionBytes, of which the option of the size shows only the sum.
 	MarkPartitionBytes = "partition_bytes"
 )
 
 // IsMark reports whether the key of an option is that of a mark.
 func IsMark(key string) bool {
-	return key == MarkCatchingUp || key == MarkRestoring || key == MarkMirror || key == MarkDeletesUnread || key == MarkPartitionBytes
+	return key == MarkCatchingUp || key == MarkRestoring || key == MarkMirror || key == MarkDeletesUnread || key == MarkMayHide || key == MarkPartitionBytes
 }
 
 // AddMark adds a mark to the derived options.
