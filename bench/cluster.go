@@ -24,11 +24,16 @@ type cluster struct {
 	servers   []*process
 	limits    []diskLimit
 	isNATS    bool
-	commands  string // the address for galgo's commands
+
+	// Only galgo has these.
+	binary         string
+	commands, http string // addresses of the first node
+	token          string // empty until it is needed
 
 	admin   *kgo.Client
 	topics  []*topic
-	created int // topics so far, to name the next
+	many    *catalog // nil until a row needs it
+	created int      // topics so far, to name the next
 	clients []io.Closer
 	resent  atomic.Int64 // requests, for -count
 }

@@ -20,6 +20,9 @@ type backlog struct {
 	cold    bool // they are taken out of the page cache
 }
 
+// fetchBytes is the limit of the Java client for each partition of a fetch.
+const fetchBytes = 1 << 20
+
 func (b backlog) open(ctx context.Context, c *cluster) (load, error) {
 	producers, err := plainProducer.connect(ctx, c)
 	if err != nil {
@@ -28,7 +31,7 @@ func (b backlog) open(ctx context.Context, c *cluster) (load, error) {
 	requests := b.records / (plainProducer.partitions * plainProducer.batch)
 	var sends, reads []task
 	for _, p := range producers {
-		r, err := newReader(ctx, p)
+		r, err := newReader(ctx, p.topic, p.leader)
 		if err != nil {
 			return load{}, err
 		}
@@ -61,7 +64,7 @@ func (f followers) open(ctx context.Context, c *cluster) (load, error) {
 	}
 	readers := map[*producer][]*reader{}
 	for _, p := range slices.Repeat(producers, f.groups) {
-		r, err := newReader(ctx, p)
+		r, err := newReader(ctx, p.topic, p.leader)
 		if err != nil {
 			return load{}, err
 		}
@@ -124,31 +127,41 @@ type reader struct {
 	next    map[int32]*int64 // by partition: the offset in request
 }
 
-// newReader connects a reader of what a producer sends.
-func newReader(ctx context.Context, p *producer) (_ *reader, err error) {
+// newReader connects a reader of the partitions of a leader.
+func newReader(ctx context.Context, t *topic, l leader) (_ *reader, err error) {
 	r := &reader{request: kmsg.NewPtrFetchRequest(), next: map[int32]*int64{}}
-	partitions := make([]kmsg.FetchRequestTopicPartition, len(p.partitions))
-	for i, partition := range p.partitions {
-		partitions[i] = kmsg.FetchRequestTopicPartition{Partition: partition, CurrentLeaderEpoch: -1, FetchOffset: firstOffset, LogStartOffset: -1, PartitionMaxBytes: 1 << 20}
+	partitions := make([]kmsg.FetchRequestTopicPartition, len(l.partitions))
+	for i, partition := range l.partitions {
+		partitions[i] = kmsg.FetchRequestTopicPartition{Partition: partition, CurrentLeaderEpoch: -1, FetchOffset: firstOffset, LogStartOffset: -1, PartitionMaxBytes: fetchBytes}
 		r.next[partition] = &partitions[i].FetchOffset
 	}
 	r.request.Version, r.request.MaxWaitMillis, r.request.MinBytes, r.request.MaxBytes = bare.FetchVersion, 500, 1, 50<<20
-	r.request.Topics = []kmsg.FetchRequestTopic{{Topic: p.topic.name, Partitions: partitions}}
-	r.conn, err = p.topic.cluster.connect(ctx, p.address)
+	r.request.Topics = []kmsg.FetchRequestTopic{{Topic: t.name, Partitions: partitions}}
+	r.conn, err = t.cluster.connect(ctx, l.address)
 	return r, err
+}
+
+// fetch returns a response that is valid until the next.
+func (r *reader) fetch() (*kmsg.FetchResponse, error) {
+	r.frame = formatter.AppendRequest(r.frame[:0], r.request, 0)
+	body, err := r.conn.exchange(r.frame)
+	if err != nil {
+		return nil, err
+	}
+	response := &kmsg.FetchResponse{Version: bare.FetchVersion}
+	err = errors.Join(response.UnsafeReadFrom(body.Src), kerr.ErrorForCode(response.ErrorCode))
+	if err != nil {
+		return nil, fmt.Errorf("fetch: %w", err)
+	}
+	return response, nil
 }
 
 // readUntil fetches until the outcome counts at least want records.
 func (r *reader) readUntil(o *outcome, want int64) error {
 	for o.count < want {
-		r.frame = formatter.AppendRequest(r.frame[:0], r.request, 0)
-		body, err := r.conn.exchange(r.frame)
+		response, err := r.fetch()
 		if err != nil {
 			return err
-		}
-		response := kmsg.FetchResponse{Version: bare.FetchVersion}
-		if err := errors.Join(response.UnsafeReadFrom(body.Src), kerr.ErrorForCode(response.ErrorCode)); err != nil {
-			return fmt.Errorf("fetch: %w", err)
 		}
 		for _, t := range response.Topics {
 			for _, p := range t.Partitions {

@@ -39,6 +39,19 @@ var randomEvents = sync.OnceValue(func() []kgo.Record {
 	return all
 })
 
+// largeEvents have values of nearly 1 MB, which are many events in a row.
+var largeEvents = sync.OnceValue(func() (all []kgo.Record) {
+	for some := range slices.Chunk(events(), eventCount/4) {
+		r := kgo.Record{Key: some[0].Key}
+		for _, e := range some {
+			r.Value = append(r.Value, e.Value...)
+		}
+		r.Value = r.Value[:min(len(r.Value), 990_000)]
+		all = append(all, r)
+	}
+	return all
+})
+
 // encodeEvents returns the records of a batch.
 func encodeEvents(batch []kgo.Record) (records []byte) {
 	for i, e := range batch {
@@ -56,13 +69,17 @@ const (
 	plainEvents content = iota
 	randomBytes
 	eventsInLZ4
+	documents
 )
 
 // batches returns the records of as many batches of a size as the events fill, and the attributes of those batches.
 func (c content) batches(size int) (all [][]byte, attributes int16) {
 	from := events()
-	if c == randomBytes {
+	switch c {
+	case randomBytes:
 		from = randomEvents()
+	case documents:
+		from = largeEvents()
 	}
 	lz4, _ := kgo.DefaultCompressor(kgo.Lz4Compression()) // It fails only for an unknown codec.
 	for batch := range slices.Chunk(from[:len(from)/size*size], size) {

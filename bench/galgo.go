@@ -19,11 +19,11 @@ type launcher func(c *cluster, env []string, command string, args ...string) err
 func galgoStarterWith(launch launcher, binary string, p protocol) starter {
 	return func(_ context.Context, c *cluster) error {
 		n := len(c.addresses)
-		spare, err := freeAddresses(2 * n)
+		spare, err := freeAddresses(2*n + 1)
 		if err != nil {
 			return err
 		}
-		kafka, iggy, replica := c.addresses, spare[:n], spare[n:]
+		kafka, iggy, replica := c.addresses, spare[:n], spare[n:2*n]
 		env := []string{
 			"GALGO_DISPLAY_CONFIG=false", "GALGO_SYSTEM_LOGGING_FILE_ENABLED=false", "GALGO_KAFKA_ANONYMOUS_USER=iggy",
 			"GALGO_HTTP_ENABLED=false", "GALGO_QUIC_ENABLED=false", "GALGO_WEBSOCKET_ENABLED=false",
@@ -32,7 +32,10 @@ func galgoStarterWith(launch launcher, binary string, p protocol) starter {
 			kafka, iggy = iggy, kafka
 			env = append(env, "GALGO_PARTITION_DURABILITY=memory") // as Iggy's default
 		}
-		c.commands = iggy[0]
+		c.binary, c.commands, c.http = binary, iggy[0], spare[2*n]
+		if p == ownProtocol {
+			env = append(env, "GALGO_HTTP_ENABLED=true", "GALGO_HTTP_ADDRESS="+c.http)
+		}
 		if n > 1 { // The secret encrypts the links.
 			env = append(env, "GALGO_CLUSTER_AUTH_ENABLED=true", "GALGO_CLUSTER_AUTH_SHARED_SECRET="+rand.Text()+rand.Text())
 		}

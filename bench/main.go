@@ -154,7 +154,7 @@ func run(ctx context.Context, o options, out, talk io.Writer) error {
 		return b.countRows(ctx, chosen, out)
 	}
 	for _, nodes := range o.sizes() {
-		for _, p := range []protocol{kafkaProtocol, queueProtocol, iggyProtocol} {
+		for _, p := range []protocol{kafkaProtocol, queueProtocol, iggyProtocol, ownProtocol} {
 			err = errors.Join(err, b.runRows(ctx, b.runnable(chosen, p, nodes), b.contenders(p, nodes)))
 		}
 		err = errors.Join(err, b.runMirrorRows(ctx, b.runnable(chosen, mirrorProtocol, nodes)))

@@ -33,8 +33,9 @@ type leader struct {
 const firstOffset = 1
 
 func (c *cluster) kgoClient(options ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(append(options, kgo.SeedBrokers(c.addresses...), kgo.MetadataMinAge(100*time.Millisecond),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DisableClientMetrics())...)
+	return kgo.NewClient(append([]kgo.Opt{
+		kgo.SeedBrokers(c.addresses...), kgo.MetadataMinAge(100 * time.Millisecond), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DisableClientMetrics(),
+	}, options...)...)
 }
 
 // createTopic returns when every partition has taken a record, and so has its leader and its files.
@@ -68,7 +69,7 @@ func (c *cluster) createTopicWith(ctx context.Context, partitions int, configs m
 	c.topics = append(c.topics, t)
 	var first []*kgo.Record
 	for p := range partitions {
-		first = append(first, &kgo.Record{Topic: t.name, Partition: int32(p)})
+		first = append(first, &kgo.Record{Topic: t.name, Partition: int32(p), Key: []byte("first")})
 	}
 	if err := c.admin.ProduceSync(ctx, first...).FirstErr(); err != nil {
 		return nil, fmt.Errorf("send the first records to %s: %w", t.name, err)
@@ -119,6 +120,26 @@ func (t *topic) findLeaders(ctx context.Context) error {
 		return fmt.Errorf("%d of the %d partitions of %s have a leader", found, t.partitions, t.name)
 	}
 	return nil
+}
+
+// send stores events with franz-go's own batches. adapt may change each record, and names its partition.
+func (t *topic) send(ctx context.Context, count int, codec kgo.CompressionCodec, adapt func(int, *kgo.Record)) error {
+	client, err := t.cluster.kgoClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(codec))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	var sent kgo.FirstErrPromise
+	var bytes int64
+	for i := range count {
+		e := &events()[i%eventCount]
+		r := &kgo.Record{Topic: t.name, Key: e.Key, Value: e.Value}
+		adapt(i, r)
+		bytes += int64(len(r.Value))
+		client.Produce(ctx, r, sent.Promise())
+	}
+	t.acknowledge(int64(count), bytes)
+	return sent.Err()
 }
 
 func (t *topic) acknowledge(records, bytes int64) {
