@@ -31,6 +31,8 @@ type Backend interface {
 	Stats(group uint64) (_ partition.Snapshot, ok bool)
 	// FirstOffset returns the fields FirstOffset and Remote of Stats, at a fraction of its cost. Each produced batch needs them.
 	FirstOffset(group uint64) (first uint64, remote bool)
+	// Primary is that field of Stats, at less cost. It is not Known for a partition of which this node has no replica.
+	Primary(group uint64) partition.Primary
 	// AwaitStats calls done once the statistics of a partition include every write that this node has acknowledged. ok
 	// is false after a timeout.
 	AwaitStats(group uint64, done func(ok bool))

@@ -105,41 +105,39 @@ func AccessibleTopics(view *metadata.View, s *Session) (topics []Entry) {
 	return topics
 }
 
-// leaderLookupsMax is the number of partitions up to which Leaders looks up each one. With more partitions, Leaders
-// reads the status of all consensus groups, which costs the shards time in proportion to all partitions of the node.
+// leaderLookupsMax is the number of partitions up to which Leaders asks the shards, which wakes a quiescent group. With more, it
+// takes what the replicas of this node have published.
 const leaderLookupsMax = 1000
 
 // Leaders returns the primary of each partition of each topic, or -1 where this node knows no primary. It remembers those of
 // the partitions on other nodes for some seconds, and asks for the rest all at once.
-func (c *Conn) Leaders(ctx context.Context, topics []Entry) (leaders [][]int32) {
-	view, b := c.View(), c.broker
+func (c *Conn) Leaders(ctx context.Context, topics []Entry) [][]int32 {
+	view, leaders := c.View(), make([][]int32, len(topics))
+	var lookups []backend.GroupStatus
+	var results []*int32
 	partitions := 0
-	of := make(map[[2]uint32][]int32, len(topics))
 	for i, e := range topics {
-		leaders = append(leaders, slices.Repeat([]int32{-1}, int(e.Topic.Partitions)))
-		of[[2]uint32{e.Stream.ID, e.Topic.ID}] = leaders[i]
-		partitions += int(e.Topic.Partitions)
+		leaders[i], partitions = slices.Repeat([]int32{-1}, int(e.Topic.Partitions)), partitions+int(e.Topic.Partitions)
 	}
-	var lookups, groups []backend.GroupStatus
-	for _, e := range topics {
+	for i, e := range topics {
 		for p := range view.Partitions(e.Topic) {
-			if partitions <= leaderLookupsMax || !view.Stores(b.options.Home.Replica, p.Group) {
-				lookups = append(lookups, backend.GroupStatus{Group: p.Group, Stream: p.Stream, Topic: p.Topic, Partition: p.ID})
+			primary := c.broker.backend.Primary(p.Group)
+			switch {
+			case int(p.ID) >= len(leaders[i]): // It has been added since the topic was looked up.
+			case partitions > leaderLookupsMax && primary.Known:
+				leaders[i][p.ID] = int32(primary.Node)
+			case partitions <= leaderLookupsMax || !view.Stores(c.broker.options.Home.Replica, p.Group):
+				lookups, results = append(lookups, backend.GroupStatus{Group: p.Group}), append(results, &leaders[i][p.ID])
 			}
 		}
 	}
-	if len(lookups) < partitions {
-		groups, _ = Await(ctx, c, func(done func([]backend.GroupStatus)) {
-			b.backend.Groups(func(_ membership.NodeID, groups []backend.GroupStatus) { done(groups) })
-		}, nil)
+	if len(lookups) == 0 {
+		return leaders
 	}
-	if len(lookups) > 0 {
-		found, _ := Await(ctx, c, func(done func([]backend.GroupStatus)) { c.lookUpLeaders(lookups, done) }, nil)
-		groups = append(groups, found...)
-	}
-	for _, g := range groups {
-		if l := of[[2]uint32{g.Stream, g.Topic}]; g.Group != 0 && g.Led && int(g.Partition) < len(l) {
-			l[g.Partition] = int32(g.Leader)
+	found, _ := Await(ctx, c, func(done func([]backend.GroupStatus)) { c.lookUpLeaders(lookups, done) }, nil)
+	for i, g := range found {
+		if g.Led {
+			*results[i] = int32(g.Leader)
 		}
 	}
 	return leaders

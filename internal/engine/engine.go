@@ -299,6 +299,15 @@ func (e *Engine) FirstOffset(group uint64) (first uint64, remote bool) {
 	return stats.FirstOffset, stats.Remote
 }
 
+// Primary implements backend.Backend.
+func (e *Engine) Primary(group uint64) partition.Primary {
+	s := e.Locator.localStats(group)
+	if s == nil {
+		return partition.Primary{}
+	}
+	return s.Primary()
+}
+
 // youngPartition is the age, in µs, up to which a partition is taken to have lost nothing. Its replicas may still be starting.
 const youngPartition = 5_000_000
 

@@ -67,6 +67,12 @@ func (s *Stats) SetPrimary(p Primary) {
 	}
 }
 
+// Primary returns that field of a Snapshot.
+func (s *Stats) Primary() Primary {
+	packed := s.primary.Load()
+	return Primary{View: uint32(packed >> 32), Node: membership.NodeID(packed >> 1), Known: packed&1 != 0}
+}
+
 // ShardUsage is how much all partitions of a shard use of its limits.
 type ShardUsage struct {
 	Surplus                             uint64 // the sum of Machine.Surplus
@@ -174,8 +180,7 @@ func (s *Stats) Snapshot() Snapshot {
 	stable := snapshot.StableOffset()
 	snapshot.EarlyOffsets = min(max(s.earlyStable.Load(), stable)-stable, snapshot.Beyond.Unstable)
 	snapshot.Losses = s.loadLosses()
-	primary := s.primary.Load()
-	snapshot.Primary = Primary{View: uint32(primary >> 32), Node: membership.NodeID(primary >> 1), Known: primary&1 != 0}
+	snapshot.Primary = s.Primary()
 	snapshot.UploadedBytes, snapshot.BacklogBytes = min(s.uploaded.Load(), snapshot.SizeBytes), s.backlog.Load()
 	if s.usage != nil {
 		snapshot.ColdBytes = min(s.usage.Cold(), snapshot.UploadedBytes)

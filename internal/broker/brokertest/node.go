@@ -215,6 +215,14 @@ func (n *Node) FirstOffset(group uint64) (first uint64, remote bool) {
 	return stats.FirstOffset, stats.Remote
 }
 
+func (n *Node) Primary(group uint64) partition.Primary {
+	stats, _ := n.Stats(group)
+	if stats.Remote {
+		return partition.Primary{}
+	}
+	return stats.Primary
+}
+
 func (n *Node) Stats(group uint64) (partition.Snapshot, bool) {
 	if n.OnStats != nil {
 		if f, ok, taken := n.OnStats(group); taken {

@@ -43,8 +43,7 @@ func (f *Fetcher) PrimarySpans(ctx context.Context, logs []*Log) []*Span {
 	for i := 0; isComplete && i < len(logs); i++ {
 		l, plan := logs[i], &plans[i]
 		// A node that was paused learns only while the poll waits that another has become the primary.
-		stats, _ := f.backend.Stats(l.Group())
-		if served[i] && plan.Generation == l.partition.PurgeGeneration && isPrimary(&stats) && stats.Primary.View == l.Stats.Primary.View {
+		if served[i] && plan.Generation == l.partition.PurgeGeneration && f.backend.Primary(l.Group()) == l.Stats.Primary {
 			spans[i] = &Span{plan.Generation, l.Base() + plan.First, l.Base() + plan.End, plan.Beyond}
 		}
 	}

@@ -89,9 +89,13 @@ func (r *request) openLog(n partitionName, rule metadata.Rule) (partitionLog, in
 	if errorCode != 0 {
 		return partitionLog{}, errorCode
 	}
-	l, code := r.conn.Fetcher().OpenLog(lookupSession(r).Actor, e.Topic, uint32(n.index), rule)
+	return r.openLogIn(e.Topic, n.index, rule)
+}
+
+func (r *request) openLogIn(t *metadata.Topic, index int32, rule metadata.Rule) (partitionLog, int16) {
+	l, code := r.conn.Fetcher().OpenLog(lookupSession(r).Actor, t, uint32(index), rule)
 	l.SkipRemains = r.clientID != gaps.ClientID
-	return partitionLog{l, e.Topic}, r.code(code)
+	return partitionLog{l, t}, r.code(code)
 }
 
 func (l *partitionLog) setting(name string) string { return l.topic.Options.Configs.Get(name) }

@@ -25,20 +25,24 @@ func listGroups(r *request, q *kmsg.ListGroupsRequest) kmsg.Response {
 	if !s.here {
 		return a
 	}
-	names := slices.Collect(maps.Keys(s.native()))
-	for k := range s.view.CoordinatedGroups() {
-		names = append(names, k.Name)
-	}
-	slices.Sort(names)
 	states, types := wordFilter(q.StatesFilter), wordFilter(q.TypesFilter)
-	for _, name := range slices.Compact(names) {
-		summary := s.summary(name)
+	add := func(name string, summary coordinator.Summary) {
 		g := kmsg.ListGroupsResponseGroup{Group: name, ProtocolType: summary.Type, GroupState: string(summary.State), GroupType: "classic"}
 		if summary.Assigns {
 			g.GroupType = "consumer"
 		}
 		if states(g.GroupState) && types(g.GroupType) && mayOnGroup(r, s.view, name) {
 			a.Groups = append(a.Groups, g)
+		}
+	}
+	native := s.native()
+	for k := range s.view.CoordinatedGroups() {
+		add(k.Name, s.summaryOf(k.Name, k))
+	}
+	for _, name := range slices.Sorted(maps.Keys(native)) {
+		_, isListed := s.view.CoordinatedGroup(name)
+		if !isListed {
+			add(name, s.summary(name))
 		}
 	}
 	for _, g := range listShareGroups(r) {
@@ -59,7 +63,10 @@ func wordFilter(words []string) func(string) bool {
 }
 
 func describeGroups(r *request, q *kmsg.DescribeGroupsRequest) kmsg.Response {
-	s, a := r.readGroups(), new(kmsg.DescribeGroupsResponse)
+	s, a := r.readGroups(), &kmsg.DescribeGroupsResponse{Groups: make([]kmsg.DescribeGroupsResponseGroup, 0, len(q.Groups))}
+	if len(q.Groups) >= indexFrom {
+		s.native()
+	}
 	for _, name := range q.Groups {
 		g, err := s.group(name, false)
 		result := kmsg.DescribeGroupsResponseGroup{Group: name, State: "Dead", AuthorizedOperations: groupOperations(r, name, q.IncludeAuthorizedOperations, err)}

@@ -35,6 +35,7 @@ type groupReader struct {
 	stable  bool // an offset that a transaction may change is refused
 	spent   int
 	named   map[string][]*metadata.ConsumerGroup // see native
+	joined  map[string]bool                      // with named: the Kafka groups in which native clients are members
 	earlier nativeCommits                        // if set, no partition is asked
 }
 
@@ -65,8 +66,11 @@ func (s *groupReader) spend(bytes int) bool {
 // native returns the native groups that the user may see, by name.
 func (s *groupReader) native() map[string][]*metadata.ConsumerGroup {
 	if s.named == nil {
-		s.named = map[string][]*metadata.ConsumerGroup{}
+		s.named, s.joined = map[string][]*metadata.ConsumerGroup{}, map[string]bool{}
 		for g := range s.view.AllConsumerGroups() {
+			if g.Subscription != nil && len(g.Members) > 0 {
+				s.joined[g.Name] = true
+			}
 			if g.Subscription == nil && s.view.MayDescribeGroup(lookupSession(s.request).Actor, g) {
 				s.named[g.Name] = append(s.named[g.Name], g)
 			}
@@ -90,9 +94,19 @@ func (s *groupReader) entryOf(g *metadata.ConsumerGroup) broker.Entry {
 	return broker.Entry{Stream: stream, Topic: s.view.TopicOfGroup(g)}
 }
 
+// indexFrom is the number of groups in a request from which one pass over all groups is cheaper than a search for each.
+const indexFrom = 256
+
 // summary returns a Summary without a state if there is no such group.
 func (s *groupReader) summary(name string) coordinator.Summary {
-	k, parts := groups.Stored(s.view, name), s.parts(name)
+	return s.summaryOf(name, groups.Stored(s.view, name))
+}
+
+func (s *groupReader) summaryOf(name string, k *metadata.CoordinatedGroup) coordinator.Summary {
+	if k.Version > 0 && (k.Members > 0 || s.joined != nil && !s.joined[name]) {
+		return coordinator.SummaryOf(k.CoordinatorState)
+	}
+	parts := s.parts(name)
 	switch {
 	case k.Members == 0 && slices.ContainsFunc(parts, func(g *metadata.ConsumerGroup) bool { return len(g.Members) > 0 }):
 		return coordinator.Summary{State: coordinator.Stable, Type: coordinator.ConsumerType, Protocol: nativeProtocol}
@@ -110,14 +124,15 @@ func (s *groupReader) group(name string, assigns bool) (*coordinator.Group, *ker
 	if err := s.check(name); err != nil {
 		return nil, err
 	}
-	summary, k := s.summary(name), groups.Stored(s.view, name)
+	k := groups.Stored(s.view, name)
+	summary := s.summaryOf(name, k)
 	if summary.State == "" || summary.Assigns != assigns {
 		return nil, kerr.GroupIDNotFound
 	}
 	s.spend(len(k.CoordinatorState))
 	g := coordinator.Restore(coordinator.Env{Now: time.Now}, int32(k.Generation), k.CoordinatorState)
 	g.Summary = summary
-	if k.Members == 0 {
+	if k.Members == 0 && summary.State == coordinator.Stable { // Only native members make it so.
 		for _, part := range s.parts(name) {
 			if s.view.AllowsCoordinatedGroupIn(s.session.Actor, policy.ACLDescribe, s.view.TopicOfGroup(part), name) {
 				g.Members = append(g.Members, s.nativeMembers(part)...)

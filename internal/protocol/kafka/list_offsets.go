@@ -28,23 +28,8 @@ type timedOffset struct{ offset, time int64 }
 
 var notFound = timedOffset{-1, -1}
 
-// listOffsets paces a request as a whole, because a delay for each of many partitions would use up its time.
-func listOffsets(r *request, q *kmsg.ListOffsetsRequest) (response kmsg.Response) {
-	if !slices.ContainsFunc(q.Topics, searchesByTime) {
-		return listEachOffset(r, q)
-	}
-	r.conn.Fetcher().Paced(r.ctx, r.session.Actor.User, func() { response = listEachOffset(r, q) })
-	return response
-}
-
-func searchesByTime(t kmsg.ListOffsetsRequestTopic) bool {
-	return slices.ContainsFunc(t.Partitions, func(p kmsg.ListOffsetsRequestTopicPartition) bool {
-		return p.Timestamp >= 0 || p.Timestamp == listNewest
-	})
-}
-
 // listedTogether is how many partitions of a request are open at a time.
-const listedTogether = 1024
+const listedTogether = 256
 
 // offsetLookup is one partition of a request.
 type offsetLookup struct {
@@ -53,11 +38,13 @@ type offsetLookup struct {
 	result *kmsg.ListOffsetsResponseTopicPartition
 }
 
+func (l offsetLookup) searches() bool { return l.time >= 0 || l.time == listNewest }
+
 func (l *offsetLookup) finish(at timedOffset, errorCode int16) {
 	*l.result = kmsg.ListOffsetsResponseTopicPartition{Partition: l.name.index, ErrorCode: errorCode, Offset: at.offset, Timestamp: at.time, LeaderEpoch: leaderEpoch}
 }
 
-func listEachOffset(r *request, q *kmsg.ListOffsetsRequest) kmsg.Response {
+func listOffsets(r *request, q *kmsg.ListOffsetsRequest) kmsg.Response {
 	response := kmsg.NewPtrListOffsetsResponse()
 	var all []offsetLookup
 	for _, t := range q.Topics {
@@ -67,13 +54,34 @@ func listEachOffset(r *request, q *kmsg.ListOffsetsRequest) kmsg.Response {
 		}
 		response.Topics = append(response.Topics, kmsg.ListOffsetsResponseTopic{Topic: t.Topic, Partitions: results})
 	}
-	for some := range slices.Chunk(all, listedTogether) {
-		r.listTogether(some, q.IsolationLevel != readCommitted)
+	uncommitted := q.IsolationLevel != readCommitted
+	if slices.ContainsFunc(all, offsetLookup.searches) {
+		r.searchAll(all, uncommitted)
+	} else {
+		r.listAll(all, uncommitted)
 	}
 	if isFromMirror(&q.UnknownTags) {
 		addEnds(r, q, response)
 	}
 	return response
+}
+
+// searchersMax is how many CPUs one request may search with. Each partition costs the decompression of a batch.
+const searchersMax = 2
+
+// searchAll paces each share as a whole, because a delay for each of many partitions would use up the time of the request.
+func (r *request) searchAll(all []offsetLookup, uncommitted bool) {
+	shares := slices.Collect(slices.Chunk(all, (len(all)+searchersMax-1)/searchersMax))
+	together(r, shares, func(r *request, share []offsetLookup) struct{} {
+		r.conn.Fetcher().Paced(r.ctx, r.session.Actor.User, func() { r.listAll(share, uncommitted) })
+		return struct{}{}
+	})
+}
+
+func (r *request) listAll(all []offsetLookup, uncommitted bool) {
+	for some := range slices.Chunk(all, listedTogether) {
+		r.listTogether(some, uncommitted)
+	}
 }
 
 func (r *request) listTogether(all []offsetLookup, uncommitted bool) {
@@ -149,7 +157,7 @@ func (r *request) describeLog(n partitionName) (partitionLog, int16) {
 	if errorCode != 0 {
 		return partitionLog{}, errorCode
 	}
-	return r.openLog(n, r.conn.View().OffsetsRule(r.session.Actor, e.Topic.Stream, e.Topic.ID))
+	return r.openLogIn(e.Topic, n.index, r.conn.View().OffsetsRule(r.session.Actor, e.Topic.Stream, e.Topic.ID))
 }
 
 // span returns the first and end offset of a partition. It waits for a new partition or an

@@ -20,7 +20,7 @@ func (g *Group) Encode() []byte {
 // SummaryOf decodes only the Summary of an encoded state.
 func SummaryOf(state []byte) Summary {
 	var s Summary
-	if json.NewDecoder(bytes.NewReader(state)).Decode(&s) != nil {
+	if len(state) == 0 || json.NewDecoder(bytes.NewReader(state)).Decode(&s) != nil {
 		return Summary{State: Empty}
 	}
 	return s
@@ -30,8 +30,7 @@ func SummaryOf(state []byte) Summary {
 // be decoded the group is empty: its members join again, and lose no commits.
 func Restore(env Env, generation int32, state []byte) *Group {
 	g := &Group{Generation: generation, env: env, pendingIDs: map[string]time.Time{}}
-	d := json.NewDecoder(bytes.NewReader(state))
-	if d.Decode(&g.Summary) != nil || d.Decode(&g.Members) != nil || slices.Contains(g.Members, nil) {
+	if len(state) == 0 || !g.decode(state) {
 		g.Summary, g.Members, g.changed = Summary{State: Empty}, nil, len(state) > 0
 	}
 	now := env.Now()
@@ -40,4 +39,9 @@ func Restore(env Env, generation int32, state []byte) *Group {
 	}
 	g.setDeadline()
 	return g
+}
+
+func (g *Group) decode(state []byte) bool {
+	d := json.NewDecoder(bytes.NewReader(state))
+	return d.Decode(&g.Summary) == nil && d.Decode(&g.Members) == nil && !slices.Contains(g.Members, nil)
 }
