@@ -45,6 +45,28 @@ func (a Admin) Group(ctx context.Context, name string) (WholeGroup, error) {
 	return ask[WholeGroup](ctx, a.c, call, adminapi.GetWholeGroup, name)
 }
 
+// DeleteGroup deletes a consumer group with its members and offsets in some topics, in a few round trips. After an error it may
+// be gone from some of them.
+func (a Admin) DeleteGroup(ctx context.Context, name string, topics []WholeGroupTopic) error {
+	all := make([]adminapi.TopicOfStream, len(topics))
+	for i, t := range topics {
+		all[i] = adminapi.TopicOfStream{Stream: galgo.NamedID(t.Stream), Topic: galgo.NamedID(t.Topic)}
+	}
+	alone := func(t adminapi.TopicOfStream) error { return a.c.DeleteConsumerGroup(ctx, t.Stream, t.Topic, galgo.NamedID(name)) }
+	first := min(len(all), 1)
+	err := together(all[:first], alone) // Its refusal is explained best, and is likely to be that of all.
+	if err != nil {
+		return err
+	}
+	return together(slices.Collect(slices.Chunk(all[first:], adminapi.GroupTopicsMax)), func(some []adminapi.TopicOfStream) error {
+		err := tell(ctx, a.c, describe("delete group", name), adminapi.DeleteGroupIn, adminapi.GroupInTopics{Group: name, Topics: some})
+		if isUnsupported(err) { // A node of release 0.5.0, in a rolling upgrade.
+			return together(some, alone)
+		}
+		return err
+	})
+}
+
 // GroupFilter selects consumer groups by names. An empty one selects all.
 type GroupFilter struct {
 	Stream string

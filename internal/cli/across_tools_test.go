@@ -305,7 +305,7 @@ func TestASearchByTimeFindsOneMessageThatIsAhead(t *testing.T) {
 	noError(t, w.Write(t.Context(), records...))
 	r.commit(1)
 	at := time.Now().Add(30 * time.Minute).UTC().Format(time.RFC3339)
-	r.Do("GET"+toolsTopic+"/messages?count=1&time="+at, "").Want(200, `"offset":3,`)
+	r.Do("GET"+toolsTopic+"/messages?limit=1&time="+at, "").Want(200, `"offset":3,`)
 	r.Do("POST"+toolsTopic+"/groups/g/seek", `{"dry_run":true,"time":"`+at+`"}`).Want(200, `"to_offset":3,`)
 	r.wantValues("-n 1 --from "+at, "ahead")
 	r.wantValues("-n 1 --clock exact --from "+at, "ahead")

@@ -52,10 +52,17 @@ func deleteWholeGroup(ctx context.Context, e *env, yes, allTopics bool, name str
 			if err != nil {
 				return err
 			}
+			topics := make([]client.WholeGroupTopic, len(parts))
+			for i, p := range parts {
+				topics[i] = client.WholeGroupTopic{Stream: p.stream.Name, Topic: p.topic.Name}
+			}
+			err = c.Admin().DeleteGroup(ctx, name, topics)
+			if err != nil && len(parts) > 1 {
+				return withHint(err, "It may be gone from some topics; galgo group get "+shellWords(name)+" shows the others.")
+			} else if err != nil {
+				return err
+			}
 			for _, p := range parts {
-				if err := c.DeleteConsumerGroup(ctx, p.stream, p.topic, p.group); err != nil {
-					return err
-				}
 				e.say("Consumer group %s of %s is deleted.", escape.Text(name), escape.Text(p.topicName))
 			}
 			return nil

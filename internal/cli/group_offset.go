@@ -119,7 +119,7 @@ func withoutRepeatedOffset(e *env, t table) table {
 // no members.
 func (p *offsetTarget) write(ctx context.Context, c *client.Client, do func() error) error {
 	if p.consumer.Kind == galgo.ConsumerGroup {
-		return whileIdle(ctx, c, p.stream, p.topic, p.consumer.ID, do)
+		return whileIdle(ctx, c, []groupPart{{stream: p.stream, topic: p.topic, group: p.consumer.ID}}, do)
 	}
 	return do()
 }

@@ -67,13 +67,13 @@ like a new group.`,
 type seekTo func(_ context.Context, topic partitionRef, steps []seekStep) error
 
 func seekEach(target func(context.Context, *seekStep) (galgo.PollingStrategy, error)) seekTo {
-	return func(ctx context.Context, topic partitionRef, steps []seekStep) (err error) {
-		starts := make([]client.PollStart, len(steps))
-		for i := range steps {
-			starts[i].Partition = steps[i].Partition
-			if starts[i].From, err = target(ctx, &steps[i]); err != nil {
-				return err
-			}
+	return func(ctx context.Context, topic partitionRef, steps []seekStep) error {
+		starts, err := askEach(ctx, pointersTo(steps), func(ctx context.Context, s *seekStep) (client.PollStart, error) {
+			from, err := target(ctx, s)
+			return client.PollStart{Partition: s.Partition, From: from}, err
+		})
+		if err != nil {
+			return err
 		}
 		found, err := topic.locateAll(ctx, starts)
 		for i, to := range found {
@@ -220,7 +220,7 @@ func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
 		seek := func(parts []groupPart) error {
 			do := func() error { return seekAll(ctx, e, c, parts, only, target, f.dryRun) }
 			if !f.dryRun {
-				return whileAllIdle(ctx, c, parts, do)
+				return whileIdle(ctx, c, parts, do)
 			}
 			if members, err := mostMembers(ctx, c, parts); err != nil {
 				return err
@@ -246,18 +246,18 @@ func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
 }
 
 // mostMembers returns the number of members in the part that has the most.
-func mostMembers(ctx context.Context, c *client.Client, parts []groupPart) (members int, _ error) {
-	for _, p := range parts {
+func mostMembers(ctx context.Context, c *client.Client, parts []groupPart) (int, error) {
+	members, err := askEach(ctx, parts, func(ctx context.Context, p groupPart) (int, error) {
 		if p.group == noGroup {
-			continue
+			return 0, nil
 		}
 		d, err := c.ConsumerGroup(ctx, p.stream, p.topic, p.group)
-		if err != nil {
-			return 0, err
-		}
-		members = max(members, len(d.Members))
+		return len(d.Members), err
+	})
+	if err != nil {
+		return 0, err
 	}
-	return members, nil
+	return slices.Max(append(members, 0)), nil
 }
 
 // groupPart is a consumer group in one topic.
@@ -267,39 +267,52 @@ type groupPart struct {
 	unusedCopy           bool
 }
 
-// whileAllIdle is whileIdle for all parts at once.
-func whileAllIdle(ctx context.Context, c *client.Client, parts []groupPart, do func() error) error {
-	if len(parts) == 0 {
-		return do()
-	}
-	p := parts[0]
-	return whileIdle(ctx, c, p.stream, p.topic, p.group, func() error { return whileAllIdle(ctx, c, parts[1:], do) })
-}
-
 // seekAll plans the steps in all topics before it makes the first.
 func seekAll(ctx context.Context, e *env, c *client.Client, parts []groupPart, only []uint32, target seekTo, dryRun bool) error {
+	plans, err := askEach(ctx, parts, func(ctx context.Context, p groupPart) ([]seekStep, error) {
+		return planSeek(ctx, partitionRef{client: c, stream: p.stream, topic: p.topic}, p.group, only, target)
+	})
+	if err != nil {
+		return err
+	}
 	all := []seekStep{}
-	for _, p := range parts {
-		steps, err := planSeek(ctx, partitionRef{client: c, stream: p.stream, topic: p.topic}, p.group, only, target)
-		if err != nil {
-			return err
-		}
+	for i, steps := range plans {
 		for _, s := range steps {
 			if len(parts) > 1 {
-				s.Topic = p.topicName
+				s.Topic = parts[i].topicName
 			}
 			all = append(all, s)
 		}
 	}
-	for i := 0; i < len(all) && !dryRun; i++ {
-		if err := all[i].do(ctx); err != nil {
-			return fmt.Errorf("the offsets of %s and later ones are unchanged: %w", all[i].place(), err)
-		}
+	if !dryRun {
+		err = commitSteps(ctx, all)
+	}
+	if err != nil {
+		return err
 	}
 	if i := slices.IndexFunc(all, func(s seekStep) bool { return s.Other != nil }); i >= 0 {
 		e.say("The messages' own times differ from when they were stored: --clock server gives offset %d in %s, instead of %d.", *all[i].Other, all[i].place(), all[i].To)
 	}
 	return e.print(all, seekTable(all))
+}
+
+// commitSteps names the partitions that it has moved if it fails, because a relative seek must not be repeated in those.
+func commitSteps(ctx context.Context, steps []seekStep) error {
+	moved, err := changeEach(ctx, pointersTo(steps), func(ctx context.Context, s *seekStep) error {
+		err := s.do(ctx)
+		if err != nil {
+			return fmt.Errorf("%s: %w", s.place(), err)
+		}
+		return nil
+	})
+	if err == nil || len(moved) == 0 {
+		return err
+	}
+	places := make([]string, len(moved))
+	for i, s := range moved {
+		places[i] = s.place()
+	}
+	return withHint(err, "The group has been moved only in "+strings.Join(places, ", ")+".")
 }
 
 // planSeek computes the seek for each partition of a topic, or for those in only.
@@ -354,7 +367,7 @@ func stepsFromOffsets(ctx context.Context, topic partitionRef, group galgo.Ident
 	if group == noGroup {
 		found, err = topic.locateAll(ctx, startsAt(ids, galgo.FromFirst()))
 	} else {
-		found, _, err = topic.nextAll(ctx, galgo.Consumer{Kind: galgo.ConsumerGroup, ID: group}, ids)
+		found, err = topic.nextAll(ctx, galgo.Consumer{Kind: galgo.ConsumerGroup, ID: group}, ids)
 	}
 	steps := make([]seekStep, len(found))
 	for i, from := range found {

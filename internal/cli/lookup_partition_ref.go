@@ -97,18 +97,16 @@ func (p partitionRef) next(ctx context.Context, consumer galgo.Consumer) (s posi
 	return s, o, stored, err
 }
 
-// nextAll is next for some partitions of the topic.
-func (p partitionRef) nextAll(ctx context.Context, consumer galgo.Consumer, ids []uint32) (spots []position.Spot, stored []bool, _ error) {
-	starts, stored := make([]client.PollStart, len(ids)), make([]bool, len(ids))
-	for i, id := range ids {
+// nextAll finds the first unread message of a consumer in some partitions of the topic.
+func (p partitionRef) nextAll(ctx context.Context, consumer galgo.Consumer, ids []uint32) ([]position.Spot, error) {
+	starts, err := askEach(ctx, ids, func(ctx context.Context, id uint32) (client.PollStart, error) {
 		o, found, err := p.client.Offset(ctx, consumer, p.stream, p.topic, id)
-		if err != nil {
-			return nil, nil, err
-		}
-		starts[i], stored[i] = client.PollStart{Partition: id, From: position.After(o.Stored, found)}, found
+		return client.PollStart{Partition: id, From: position.After(o.Stored, found)}, err
+	})
+	if err != nil {
+		return nil, err
 	}
-	spots, err := p.locateAll(ctx, starts)
-	return spots, stored, err
+	return p.locateAll(ctx, starts)
 }
 
 // count counts the messages in ranges of any partitions of the topic.

@@ -83,7 +83,12 @@ func (f *pollFlags) run(ctx context.Context, e *env, args []string) error {
 			return p.run(ctx, only)
 		}
 		// It stays a member until the commit, so that no other member gets the same messages meanwhile.
-		return asMember(limited, c, p.topic.stream, p.topic.topic, p.who.ID, func(assigned []uint32) error {
+		return asMember(limited, c, []groupPart{{stream: p.topic.stream, topic: p.topic.topic, group: p.who.ID}}, func() error {
+			own, _, err := c.SyncConsumerGroup(limited, p.topic.stream, p.topic.topic, p.who.ID)
+			if err != nil {
+				return err
+			}
+			assigned := own.Partitions
 			partitions, err := partitionsToPoll(assigned, only)
 			if err != nil {
 				return err

@@ -83,42 +83,67 @@ func (e *env) namesOneTopic(ctx context.Context, args []string) (is bool, err er
 
 func deleteTopics(ctx context.Context, e *env, yes, ifExists bool, names []string) error {
 	return e.with(ctx, func(limited context.Context, c *client.Client) error {
-		var found []client.TopicRef
-		for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-			switch ref, err := c.FindTopic(limited, name); {
-			case err == nil:
-				found = append(found, ref)
-			case !ifExists || !isMissing(err):
-				return fmt.Errorf("nothing is deleted: %w", err)
-			default:
-				if _, err := c.Stream(limited, galgo.NamedID(name)); err == nil {
-					return usagef("%s is a stream: write each topic as STREAM.TOPIC", name)
-				}
-				e.say("There is no topic %s.", name)
-			}
+		found, err := topicsToDelete(limited, e, c, ifExists, slices.Compact(slices.Sorted(slices.Values(names))))
+		if err != nil {
+			return err
 		}
 		loss := func(ctx context.Context) (string, error) {
-			text := human.Count(uint64(len(found)), "topic") + ":"
-			for _, t := range found {
+			lines, err := askEach(ctx, found, func(ctx context.Context, t client.TopicRef) (string, error) {
 				d, err := completeTopic(ctx, c, galgo.NamedID(t.Stream), galgo.NamedID(t.Topic))
-				if err != nil {
-					return "", err
-				}
-				text += fmt.Sprintf("\n  %s: %s, %s", t.Name, human.Count(d.MessagesCount, "message"), human.Size(d.Size))
+				return fmt.Sprintf("\n  %s: %s, %s", t.Name, human.Count(d.MessagesCount, "message"), human.Size(d.Size)), err
+			})
+			if err != nil {
+				return "", err
 			}
+			below := map[string]deletedBelow{}
 			for _, t := range found {
-				queueLosses{e, c}.inTopic(ctx, galgo.NamedID(t.Stream), galgo.NamedID(t.Topic), partitionsFrom(0))
+				below[t.Name] = partitionsFrom(0)
 			}
-			return text, nil
+			queueLosses{e, c}.inTopics(ctx, below)
+			return human.Count(uint64(len(found)), "topic") + ":" + strings.Join(lines, ""), nil
 		}
 		return e.confirmThen(ctx, limited, yes || len(found) == 0, loss, func(ctx context.Context) error {
-			for i, t := range found {
-				if err := c.DeleteTopic(ctx, galgo.NamedID(t.Stream), galgo.NamedID(t.Topic)); err != nil && !isMissing(err) {
-					return fmt.Errorf("%d of %d topics are deleted: %w", i, len(found), err)
+			deleted, err := changeEach(ctx, found, func(ctx context.Context, t client.TopicRef) error {
+				err := c.DeleteTopic(ctx, galgo.NamedID(t.Stream), galgo.NamedID(t.Topic))
+				if isMissing(err) {
+					return nil
 				}
+				return err
+			})
+			for _, t := range deleted {
 				e.say("Topic %s is deleted.", t.Name)
+			}
+			if err != nil {
+				return fmt.Errorf("%d of %d topics are deleted: %w", len(deleted), len(found), err)
 			}
 			return nil
 		})
 	})
+}
+
+// topicsToDelete fails for a missing topic, unless ifExists is set.
+func topicsToDelete(ctx context.Context, e *env, c *client.Client, ifExists bool, names []string) ([]client.TopicRef, error) {
+	found, err := askEach(ctx, names, func(ctx context.Context, name string) (client.TopicRef, error) {
+		ref, err := c.FindTopic(ctx, name)
+		switch {
+		case err == nil:
+			return ref, nil
+		case !ifExists || !isMissing(err):
+			return ref, fmt.Errorf("nothing is deleted: %w", err)
+		}
+		_, err = c.Stream(ctx, galgo.NamedID(name))
+		if err == nil {
+			return ref, usagef("%s is a stream: write each topic as STREAM.TOPIC", name)
+		}
+		return client.TopicRef{}, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for i, ref := range found {
+		if ref.Name == "" {
+			e.say("There is no topic %s.", names[i])
+		}
+	}
+	return slices.DeleteFunc(found, func(ref client.TopicRef) bool { return ref.Name == "" }), nil
 }

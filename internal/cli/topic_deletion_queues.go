@@ -2,7 +2,9 @@ package cli
 
 import (
 	"context"
+	"maps"
 	"math"
+	"slices"
 
 	"galgo"
 	"galgo/client"
@@ -31,37 +33,41 @@ type queueLosses struct {
 }
 
 func (l queueLosses) inStream(ctx context.Context, stream uint32) {
-	ctx, cancel := context.WithTimeout(ctx, l.e.globals.timeout/3) // The rest is for the question.
-	defer cancel()
-	all, err := l.c.Admin().Queues(ctx, "")
-	var ref client.TopicRef
-	for i := 0; i < len(all) && err == nil; i++ {
-		if ref.Name != all[i].Topic {
-			ref, err = l.c.FindTopic(ctx, all[i].Topic)
+	l.tell(ctx, func(ctx context.Context) ([]client.QueueInfo, error) {
+		all, err := l.c.Admin().Queues(ctx, "")
+		if err != nil {
+			return nil, err
 		}
-		if err == nil && ref.StreamID == stream {
-			err = l.inQueue(ctx, all[i], partitionsFrom(0))
+		isOutside := map[string]bool{}
+		refs, err := askEach(ctx, all, func(ctx context.Context, q client.QueueInfo) (client.TopicRef, error) {
+			return l.c.FindTopic(ctx, q.Topic)
+		})
+		for _, ref := range refs {
+			isOutside[ref.Name] = ref.StreamID != stream
 		}
-	}
-	l.report(err)
+		return slices.DeleteFunc(all, func(q client.QueueInfo) bool { return isOutside[q.Topic] }), err
+	}, func(string) deletedBelow { return partitionsFrom(0) })
 }
 
 func (l queueLosses) inTopic(ctx context.Context, stream, topic galgo.Identifier, below deletedBelow) {
-	ctx, cancel := context.WithTimeout(ctx, l.e.globals.timeout/3) // The rest is for the question.
-	defer cancel()
-	all, err := queuesOfTopic(ctx, l.c, stream, topic)
-	for i := 0; i < len(all) && err == nil; i++ {
-		err = l.inQueue(ctx, all[i], below)
-	}
-	l.report(err)
+	list := func(ctx context.Context) ([]client.QueueInfo, error) { return queuesOfTopic(ctx, l.c, stream, topic) }
+	l.tell(ctx, list, func(string) deletedBelow { return below })
+}
+
+// inTopics takes the topics by their full names.
+func (l queueLosses) inTopics(ctx context.Context, below map[string]deletedBelow) {
+	l.tell(ctx, func(ctx context.Context) ([]client.QueueInfo, error) {
+		lists, err := askEach(ctx, slices.Sorted(maps.Keys(below)), l.c.Admin().Queues)
+		return slices.Concat(lists...), err
+	}, func(topic string) deletedBelow { return below[topic] })
 }
 
 func (l queueLosses) inTrim(ctx context.Context, steps []trimStep) {
-	var topics []client.TopicRef
-	offsets := map[string]map[uint32]uint64{}
+	offsets, byTopic := map[string]map[uint32]uint64{}, map[string]deletedBelow{}
 	for _, s := range steps {
 		if offsets[s.Topic] == nil {
-			topics, offsets[s.Topic] = append(topics, s.ref), map[uint32]uint64{}
+			offsets[s.Topic] = map[uint32]uint64{}
+			byTopic[s.Topic] = func(p uint32) uint64 { return offsets[s.Topic][p] }
 		}
 		below := uint64(s.First)
 		if s.First == client.TrimAll {
@@ -69,13 +75,28 @@ func (l queueLosses) inTrim(ctx context.Context, steps []trimStep) {
 		}
 		offsets[s.Topic][s.Partition] = max(offsets[s.Topic][s.Partition], below)
 	}
-	for _, t := range topics {
-		l.inTopic(ctx, galgo.NamedID(t.Stream), galgo.NamedID(t.Topic), func(p uint32) uint64 { return offsets[t.Name][p] })
-	}
+	l.inTopics(ctx, byTopic)
 }
 
-func (l queueLosses) inQueue(ctx context.Context, listed client.QueueInfo, below deletedBelow) error {
-	q, err := l.c.Queue(listed.Topic, listed.Name).Describe(ctx)
+// tell says what the queues of a list lose.
+func (l queueLosses) tell(ctx context.Context, list func(context.Context) ([]client.QueueInfo, error), below func(topic string) deletedBelow) {
+	ctx, cancel := context.WithTimeout(ctx, l.e.globals.timeout/3) // The rest is for the question.
+	defer cancel()
+	listed, err := list(ctx)
+	if err != nil {
+		l.report(err)
+		return
+	}
+	described, err := askEach(ctx, listed, func(ctx context.Context, q client.QueueInfo) (client.QueueInfo, error) {
+		return l.c.Queue(q.Topic, q.Name).Describe(ctx)
+	})
+	for i, q := range described {
+		l.inQueue(q, below(listed[i].Topic))
+	}
+	l.report(err)
+}
+
+func (l queueLosses) inQueue(q client.QueueInfo, below deletedBelow) {
 	var unfinished, dead uint64
 	var atMost, partial bool
 	for _, p := range q.Partitions {
@@ -92,7 +113,6 @@ func (l queueLosses) inQueue(ctx context.Context, listed client.QueueInfo, below
 		l.e.say("Warning: Queue %s of %s loses %s%s and %s.", escape.Text(q.Name), escape.Text(q.Topic), qualifier(atMost, partial),
 			human.Count(unfinished, "unfinished message"), human.Count(dead, "dead letter"))
 	}
-	return err
 }
 
 // report is silent about a missing topic, which the command reports itself.

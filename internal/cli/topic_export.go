@@ -97,14 +97,10 @@ func planExport(ctx context.Context, p partitionRef) (*exportPlan, error) {
 		return nil, err
 	}
 	plan := &exportPlan{Version: exportVersion, Stream: p.stream.String(), Topic: d.Name, CreatedAt: when.Timestamp(d.CreatedAt)}
-	for _, partition := range d.Partitions {
-		r, err := p.withPartition(partition.ID).extent(ctx, partition)
-		if err != nil {
-			return nil, err
-		}
-		plan.Partitions = append(plan.Partitions, r)
-	}
-	return plan, nil
+	plan.Partitions, err = askEach(ctx, d.Partitions, func(ctx context.Context, partition client.Partition) (offsetRange, error) {
+		return p.withPartition(partition.ID).extent(ctx, partition)
+	})
+	return plan, err
 }
 
 // extent returns the offset range of a partition. A server that cannot read a partition returns an

@@ -25,14 +25,11 @@ func (x *exporter) planHiddenKeys(ctx context.Context, hash galgo.KeyHash) error
 	if err != nil || movedAt == 0 {
 		return err
 	}
-	for _, r := range x.plan.Partitions {
+	x.plan.MovedBelow, err = askEach(ctx, x.plan.Partitions, func(ctx context.Context, r offsetRange) (uint64, error) {
 		placed, err := x.topic.withPartition(r.Partition).find(ctx, galgo.FromTimestamp(movedAt))
-		if err != nil {
-			return err
-		}
-		x.plan.MovedBelow = append(x.plan.MovedBelow, placed.Offset)
-	}
-	return nil
+		return placed.Offset, err
+	})
+	return err
 }
 
 func (m *importer) mayHideKey(message *inputMessage) bool {

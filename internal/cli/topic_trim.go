@@ -69,13 +69,9 @@ func (f *trimFlags) run(ctx context.Context, e *env, yes bool, args []string) er
 		return err
 	}
 	return e.with(ctx, func(limited context.Context, c *client.Client) error {
-		steps := []trimStep{}
-		for _, t := range targets {
-			more, err := t.plan(limited, e, c, f.clock)
-			if err != nil {
-				return fmt.Errorf("nothing is deleted: %w", err)
-			}
-			steps = append(steps, more...)
+		steps, err := planTrim(limited, e, c, targets, f.clock)
+		if err != nil {
+			return fmt.Errorf("nothing is deleted: %w", err)
 		}
 		var shown []uint64 // nil without a prompt
 		loss := func(ctx context.Context) (_ string, err error) {
@@ -89,16 +85,14 @@ func (f *trimFlags) run(ctx context.Context, e *env, yes bool, args []string) er
 					return cmp.Or(err, errors.New("nothing is deleted: the messages at these offsets have changed meanwhile, as by a purge; run the command again"))
 				}
 			}
-			t := table{{"Topic", "Partition", "First Offset", "Messages Deleted"}}
-			for i := range steps {
-				s := &steps[i]
-				if !f.dryRun {
-					first, err := c.Admin().Trim(ctx, s.ref, s.Partition, s.First)
-					if err != nil {
-						return fmt.Errorf("%d of %d partitions are trimmed; partition %d: %w", i, len(steps), s.Partition, err)
-					}
-					s.First = int64(first)
+			if !f.dryRun {
+				trimmed, err := changeEach(ctx, pointersTo(steps), func(ctx context.Context, s *trimStep) error { return s.do(ctx, c) })
+				if err != nil {
+					return fmt.Errorf("%d of %d partitions are trimmed; %w", len(trimmed), len(steps), err)
 				}
+			}
+			t := table{{"Topic", "Partition", "First Offset", "Messages Deleted"}}
+			for _, s := range steps {
 				t.add(s.Topic, s.Partition, s.First, lagCell(client.Backlog{Lag: s.Deleted, AtMost: s.AtMost}))
 			}
 			if f.dryRun {
@@ -109,20 +103,27 @@ func (f *trimFlags) run(ctx context.Context, e *env, yes bool, args []string) er
 	})
 }
 
+func (s *trimStep) do(ctx context.Context, c *client.Client) error {
+	first, err := c.Admin().Trim(ctx, s.ref, s.Partition, s.First)
+	if err != nil {
+		return fmt.Errorf("partition %d of %s: %w", s.Partition, s.Topic, err)
+	}
+	s.First = int64(first)
+	return nil
+}
+
 // newestTrimmed returns for each step when the message before its offset was stored, or 0. After a purge, offsets name other messages.
 func newestTrimmed(ctx context.Context, c *client.Client, steps []trimStep) ([]uint64, error) {
-	times := make([]uint64, len(steps))
-	for i, s := range steps {
+	return askEach(ctx, steps, func(ctx context.Context, s trimStep) (uint64, error) {
 		if s.First <= 0 {
-			continue
+			return 0, nil
 		}
 		at, err := partitionRef{c, galgo.NamedID(s.ref.Stream), galgo.NamedID(s.ref.Topic), s.Partition}.find(ctx, galgo.FromOffset(uint64(s.First-1)))
-		if err != nil && !isDenied(err) {
-			return nil, err
+		if isDenied(err) {
+			return 0, nil
 		}
-		times[i] = at.Time
-	}
-	return times, nil
+		return at.Time, err
+	})
 }
 
 func describeTrim(steps []trimStep) string {
@@ -202,11 +203,26 @@ func readTrimTargets(name string) (all []trimTarget, _ error) {
 	}
 }
 
-func (t trimTarget) plan(ctx context.Context, e *env, c *client.Client, clock position.Clock) (steps []trimStep, _ error) {
-	ref, err := useTopic(ctx, e, c, t.topic)
+func planTrim(ctx context.Context, e *env, c *client.Client, targets []trimTarget, clock position.Clock) ([]trimStep, error) {
+	names, refOf := make([]string, len(targets)), map[string]client.TopicRef{}
+	for i, t := range targets {
+		names[i] = t.topic
+	}
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	refs, err := useTopics(ctx, e, c, names)
 	if err != nil {
 		return nil, err
 	}
+	for i, name := range names {
+		refOf[name] = refs[i]
+	}
+	plans, err := askEach(ctx, targets, func(ctx context.Context, t trimTarget) ([]trimStep, error) {
+		return t.plan(ctx, c, refOf[t.topic], clock)
+	})
+	return append([]trimStep{}, slices.Concat(plans...)...), err
+}
+
+func (t trimTarget) plan(ctx context.Context, c *client.Client, ref client.TopicRef, clock position.Clock) (steps []trimStep, _ error) {
 	if t.partitions != nil && slices.Max(t.partitions) >= ref.Partitions {
 		return nil, errNoPartition(ref, slices.Max(t.partitions))
 	}
@@ -258,12 +274,13 @@ func fixOffsets(ctx context.Context, topic partitionRef, steps []trimStep, found
 		case s.First == client.TrimAll:
 			s.First = int64(at.Offset)
 		}
-		// A request for each partition, because the server limits the time of one, and then gives only a bound.
-		counts, err := topic.count(ctx, client.OffsetRange{Partition: s.Partition, To: uint64(s.First)})
-		if err != nil {
-			return err
-		}
-		s.Deleted, s.AtMost = &counts[0].Messages, counts[0].AtMost
 	}
-	return nil
+	// A request for each partition, because the server limits the time of one, and then gives only a bound.
+	return checkEach(ctx, pointersTo(steps), func(ctx context.Context, s *trimStep) error {
+		counts, err := topic.count(ctx, client.OffsetRange{Partition: s.Partition, To: uint64(s.First)})
+		if err == nil {
+			s.Deleted, s.AtMost = &counts[0].Messages, counts[0].AtMost
+		}
+		return err
+	})
 }

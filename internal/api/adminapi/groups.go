@@ -13,7 +13,18 @@ var (
 	// CheckSeek refuses a caller who may not move a group. In Iggy's protocol a seek is made of a member's commits, which
 	// are open to all who share the group, so a tool asks before it joins.
 	CheckSeek = define[GroupInTopic, None](Call{Command: 9160, Name: "consumer_group.check_seek"})
+	// DeleteGroupIn deletes a group in several topics at once. It tries all, and returns the first refusal.
+	DeleteGroupIn = define[GroupInTopics, None](Call{Command: 9163, Name: "consumer_group.delete_in_topics", NoRetry: true, Body: BodyConfigs})
 )
+
+// GroupTopicsMax limits the topics of a GroupInTopics.
+const GroupTopicsMax = 64
+
+// GroupInTopics names a consumer group in several topics.
+type GroupInTopics struct {
+	Group  string          `json:"group"`
+	Topics []TopicOfStream `json:"topics"`
+}
 
 // GroupInTopic names a consumer group in one topic.
 type GroupInTopic struct {

@@ -57,6 +57,7 @@ var handlers = []Handler{
 	withoutResult(adminapi.AlterConfigs, Caller.alterConfigs),
 	withResult(adminapi.TrimPartition, Caller.trimPartition),
 	withResult(adminapi.SkipLost, Caller.skipLost),
+	withoutResult(adminapi.DeleteGroupIn, Caller.deleteGroupIn),
 	withoutResult(adminapi.CommitStart, Caller.commitStart),
 	withCode(adminapi.ListKeepingUnread, Caller.listKeepingUnread),
 	withCode(adminapi.SurveyTopics, Caller.Survey),

@@ -433,6 +433,7 @@ func adminCallsOnTopics() []adminCall {
 		{"consumer_group.get_whole", `"{group}"`, Traits{Harmless: true, Hidden: "not found"}},
 		{"consumer_group.check_seek", `{"stream":` + asJSON(shop) + `,"topic":` + asJSON(orders) + `,"group":` + asJSON(galgo.NamedID("{group}")) + "}", harmless},
 		{"reader.survey", "{}", looks("shop.orders")},
+		{"consumer_group.delete_in_topics", `{"group":"{group}","topics":[{"stream":` + asJSON(shop) + `,"topic":` + asJSON(orders) + "}]}", changes},
 		{"consumer_group.commit_start", group + "}", changes},
 		{"transaction.list", "{}", looks("theirs")},
 		{"transaction.abort", `{"id":"theirs","number":{number}}`, changes},
