@@ -80,7 +80,7 @@ var codeTable = []codeInfo{
 	{CodeRequestTooOld, "RequestTooOld", "the request is older than what the server remembers; it is not run now, and may have run before"},
 	{CodeHistoryUnavailable, "HistoryUnavailable", "the partition was purged, or deleted and created again, since the position was read"},
 	{CodeLifecycleBusy, "LifecycleBusy", "a running deletion is in the way; send a new request"},
-	{CodeNotPrimary, "NotPrimary", "another node is the primary of the partition; ask for the route again"},
+	{CodeNotPrimary, "NotPrimary", "another node is the leader of the partition; ask for the route again"},
 	{CodeDeferredPollCapacityExceeded, "DeferredPollCapacityExceeded", "too many polls are waiting (limits.waiting_polls or limits.waiting_polls_per_session)"},
 	{CodeProducerIDsExhausted, "ProducerIdsExhausted", "the session has no producer id left"},
 	{CodeProducerSequenceOutOfOrder, "ProducerSequenceOutOfOrder", "the batch does not follow the last batch of its producer"},

@@ -52,7 +52,9 @@ func (a Admin) DeleteGroup(ctx context.Context, name string, topics []WholeGroup
 	for i, t := range topics {
 		all[i] = adminapi.TopicOfStream{Stream: galgo.NamedID(t.Stream), Topic: galgo.NamedID(t.Topic)}
 	}
-	alone := func(t adminapi.TopicOfStream) error { return a.c.DeleteConsumerGroup(ctx, t.Stream, t.Topic, galgo.NamedID(name)) }
+	alone := func(t adminapi.TopicOfStream) error {
+		return a.c.DeleteConsumerGroup(ctx, t.Stream, t.Topic, galgo.NamedID(name))
+	}
 	first := min(len(all), 1)
 	err := together(all[:first], alone) // Its refusal is explained best, and is likely to be that of all.
 	if err != nil {

@@ -44,7 +44,7 @@ func TestACorruptBatchCostsOnlyItsPartition(t *testing.T) {
 	b := awaitBackup(t, c, requestBackup(t, c), false)
 	status, err := c.Admin().Backups(t.Context())
 	check(t, err)
-	if !b.Partial || status.AgeSeconds != nil || !strings.Contains(status.Failure.Reason, `partition 0 of topic "t"`) {
+	if !b.Partial || status.AgeSeconds != nil || !strings.Contains(status.Failure.Reason, `partition 0 of topic "s.t"`) {
 		t.Fatalf("the backup is %+v, and the failure %+v", b, status.Failure)
 	}
 	if out, status := run(t, nil, "backup", "verify", "--read", store.url); status != 1 || !strings.Contains(out, "partial") {

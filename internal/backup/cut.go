@@ -131,7 +131,7 @@ func (c cutter) cut(ctx context.Context, token uint64, timeout time.Duration, pa
 	}
 	confirmed := confirmedGroups(heads, releases)
 	if !confirmed[vsr.MetadataGroup] {
-		return nil, errors.New("the metadata has no primary that a majority confirms")
+		return nil, errors.New("the metadata has no leader that a majority confirms")
 	}
 	view, err := c.markedMetadata(ctx)
 	if err != nil {
@@ -141,7 +141,7 @@ func (c cutter) cut(ctx context.Context, token uint64, timeout time.Duration, pa
 	s.time, s.sources = instant, sources
 	for _, group := range s.groups {
 		if !confirmed[vsr.GroupID(group)] {
-			s.lack(group, fmt.Errorf("%s has no primary that a majority confirms", s.describe(group)))
+			s.lack(group, fmt.Errorf("%s has no leader that a majority confirms", s.describe(group)))
 		}
 	}
 	for groups := range slices.Chunk(s.groups, groupsAtOnce) {

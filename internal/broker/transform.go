@@ -9,6 +9,7 @@ import (
 
 	"galgo"
 	"galgo/internal/api/adminapi"
+	"galgo/internal/api/topicname"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/quota"
@@ -127,7 +128,7 @@ func (t *transformation) batches() (batches []Batch, partitions []uint64, _ erro
 			ref, code = destination.Choose(to)
 		}
 		if code != galgo.CodeOK {
-			return nil, nil, galgo.Errorf(code, "cannot send to partition %d of topic %.255q in stream %.255q: %s", b.Partition, b.Topic, b.Stream, code.Text())
+			return nil, nil, galgo.Errorf(code, "cannot send to partition %d of topic %.255q: %s", b.Partition, topicname.Join(b.Stream, b.Topic), code.Text())
 		}
 		if err := batch.Batch(b.Records).ValidateProduced(); err != nil {
 			return nil, nil, galgo.Errorf(galgo.CodeInvalidFormat, "%v", err)
@@ -187,7 +188,7 @@ func (t *transformation) checkSchemas(batches []Batch) error {
 	for i, b := range batches {
 		if code = b.Verdict.code; b.Verdict.Mismatch != nil {
 			to := t.request.Batches[i]
-			return galgo.Errorf(code, "cannot send to partition %d of topic %q in stream %q: %v", to.Partition, to.Topic, to.Stream, b.Verdict.Mismatch)
+			return galgo.Errorf(code, "cannot send to partition %d of topic %q: %v", to.Partition, topicname.Join(to.Stream, to.Topic), b.Verdict.Mismatch)
 		}
 	}
 	return transformError(code)

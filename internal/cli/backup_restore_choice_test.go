@@ -38,7 +38,7 @@ func TestRestoreSaysWhatTheNewestBackupLacks(t *testing.T) {
 	t.Parallel()
 	r := startWithStore(t, t.TempDir())
 	r.all("topic create a.x", "backup create", "topic create opt.t", "backup create")
-	r.expect("restore --topic opt.typo", ExitNotFound, `-2 has no topic "typo" in stream "opt", and no earlier backup`)
+	r.expect("restore --topic opt.typo", ExitNotFound, `-2 has no topic "opt.typo", and no earlier backup`)
 }
 
 func TestRestoreTakesAnEmptyTopicOnlyIfNoBackupHasMore(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 )
 
 // PartitionName names the partition of a group for the operator. It returns "" if the view has none.
@@ -14,5 +15,5 @@ func PartitionName(v *View, group uint64) string {
 	}
 	t, _ := v.TopicOf(p)
 	stream, _ := v.Stream(galgo.NumericID(p.Stream))
-	return fmt.Sprintf("partition %d of topic %q in stream %q", p.ID, t.Name, stream.Name)
+	return fmt.Sprintf("partition %d of topic %q", p.ID, topicname.Join(stream.Name, t.Name))
 }

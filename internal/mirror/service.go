@@ -116,7 +116,7 @@ func (o *Options) leadsMetadata() bool {
 	return known && leader == o.Peers.Self
 }
 
-var errNoQuorum = galgo.Errorf(galgo.CodeTransientNotAccepted, "this node cannot reach the primary of the metadata; galgo cluster status shows why")
+var errNoQuorum = galgo.Errorf(galgo.CodeTransientNotAccepted, "this node cannot reach the leader of the metadata; galgo cluster status shows why")
 
 func (o *Options) freshView(ctx context.Context) (*metadata.View, error) {
 	if fresh, _ := clock.Await(ctx, o.Clock, time.Time{}, o.Backend.Fresh); !fresh {

@@ -103,7 +103,7 @@ func (r *readiness) check(ctx context.Context) (waits, warnings []string) {
 	case !settled && (len(waits) > 0 || !r.isColdStart(down)):
 		return append(waits, r.describeBehind(behind)+"; galgo cluster status names the nodes to start"), nil
 	}
-	return waits, []string{"there is no primary for " + r.describeBehind(behind) + "; stop no node, and see galgo cluster status"}
+	return waits, []string{"there is no leader for " + r.describeBehind(behind) + "; stop no node, and see galgo cluster status"}
 }
 
 // isColdStart reports whether no running node has settled. That is no rolling restart, and if all waited for the nodes that

@@ -131,7 +131,7 @@ func TestTwoOfFiveNodesAreDown(t *testing.T) {
 		watcher := w.addWatcher(c)
 		w.awaitReady(nodes[:3]...)
 		probe := w.get("n0:9600/readyz", "", http.StatusOK)
-		w.wantText(probe, "there is no primary", " of topic ")
+		w.wantText(probe, "there is no leader", " of topic ")
 		if text := probe + w.awaitProblems(watcher, outage); strings.Contains(text, "orders") {
 			w.Errorf("the name of the topic has leaked: %s", text)
 		}

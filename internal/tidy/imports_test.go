@@ -147,7 +147,7 @@ var table = map[string]row{
 		why: "it turns the history of the nodes into a placement of primaries"},
 	"internal/cluster/allocator": {internal: own("vsr/membership metadata/... vsr"),
 		why: "it turns the metadata and the nodes' reports into operations, and knows neither engine nor links"},
-	"internal/cluster/resize": {internal: own(". api/adminapi backend sys/clock cluster/allocator cluster/peer cluster/upgrade engine vsr/membership metadata/... observe/problem replica vsr"),
+	"internal/cluster/resize": {internal: own(". api/adminapi api/topicname backend sys/clock cluster/allocator cluster/peer cluster/upgrade engine vsr/membership metadata/... observe/problem replica vsr"),
 		why: "it carries out what the allocator decides, and knows neither clients nor settings"},
 	"internal/cluster/recovery": {internal: own(". cluster/peer cluster/resize cluster/upgrade message/codec engine vsr/membership metadata/... replica shard storage/... api/topicname vsr"), external: []string{xxh3},
 		why: "it plans the recovery from a lost majority, and applies that to stopped engines"},

@@ -16,7 +16,7 @@ import (
 // skipTimeout limits the checks of the primary. An operator waits for them.
 const skipTimeout = 8 * time.Second
 
-var errNoPrimary = errors.New("the partition has no primary that responds and has uploads; galgo cluster status shows its state")
+var errNoPrimary = errors.New("the partition has no leader that responds and has uploads; galgo cluster status shows its state")
 
 // skipResponse is JSON.
 type skipResponse struct {

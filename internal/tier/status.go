@@ -64,7 +64,7 @@ func (s Status) spaceAdvice() string {
 	case s.Backlog > 0:
 		return fmt.Sprintf("%d bytes wait for their upload; %s", s.Backlog, hasten) + meanwhile
 	case s.waiting > 0: // A replica that is behind does not know whether they are uploaded.
-		return fmt.Sprintf("the cold tier evicts %d bytes when this node learns that their primaries have uploaded them. "+
+		return fmt.Sprintf("the cold tier evicts %d bytes when this node learns that their leaders have uploaded them. "+
 			"If galgo cluster status shows uploads that wait, %s", s.waiting, hasten) + meanwhile
 	}
 	return "the cold tier evicts what it can; if that is too little, lower the retention of the topics that do not use it, remove other files or enlarge the disk"

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"galgo/internal/api/topicname"
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -67,7 +68,7 @@ func (s *Service) fitTier(p *plan, source *metadata.RestoreSource) (warnings []s
 			configs := maps.Collect(t.Options.Configs.All)
 			maps.DeleteFunc(configs, func(name, _ string) bool { return schema.IsTierConfig(name) })
 			t.Options.Configs = schema.NewTopicConfigs(configs)
-			warnings = append(warnings, fmt.Sprintf("topic %q in stream %q loses its option local_retention, and keeps all messages on the disks, because %s", t.Name, t.Stream, reason))
+			warnings = append(warnings, fmt.Sprintf("topic %q loses its option local_retention, and keeps all messages on the disks, because %s", topicname.Join(t.Stream, t.Name), reason))
 		}
 	}
 	return shortened(warnings, "%d more topics lose local_retention too")

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"galgo/internal/api/topicname"
 )
 
 // compactedNamedMax bounds the topics that get a warning of their own, and the partitions that each names.
@@ -44,8 +46,8 @@ func (p *plan) warnOfCompaction(c choice) (warnings []string) {
 		if reached > 0 {
 			effect = fmt.Sprintf("is complete only up to %s, and may have older values than at the requested time", formatMicros(reached))
 		}
-		warnings = append(warnings, fmt.Sprintf("topic %q in stream %q %s, because partition %s was compacted before backup %v",
-			topic.Name, topic.Stream, effect, strings.Join(shortened(ids, "and %d more"), ", "), c.from.ID))
+		warnings = append(warnings, fmt.Sprintf("topic %q %s, because partition %s was compacted before backup %v",
+			topicname.Join(topic.Stream, topic.Name), effect, strings.Join(shortened(ids, "and %d more"), ", "), c.from.ID))
 	}
 	return shortened(warnings, "%d more compacted topics may have older values too")
 }

@@ -80,7 +80,7 @@ func newPlan(t timeline, source *metadata.RestoreSource, target *metadata.View) 
 	case len(p.plan.streams) == 0:
 		return nil, fmt.Errorf("%w stream %q", errNotInBackup, source.Stream)
 	case source.Topic != "" && len(p.plan.topics) == 0:
-		return nil, fmt.Errorf("%w topic %q in stream %q", errNotInBackup, source.Topic, source.Stream)
+		return nil, fmt.Errorf("%w topic %q", errNotInBackup, topicname.Join(source.Stream, source.Topic))
 	}
 	p.addSchemas()
 	return &p.plan, nil

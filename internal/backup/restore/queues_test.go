@@ -185,7 +185,7 @@ func TestARestoreWarnsOfQueuesWithoutTheirState(t *testing.T) {
 	}
 	for _, want := range []bool{true, false} {
 		warnings, err := p.review(t.Context(), shortlist{choices: make([]choice, 1)}, &source)
-		if err != nil || strings.Contains(fmt.Sprint(warnings), `queues of partition 0 of topic "jobs"`) != want {
+		if err != nil || strings.Contains(fmt.Sprint(warnings), `queues of partition 0 of topic "shop.jobs"`) != want {
 			t.Errorf("got %q, %v", warnings, err)
 		}
 		p.topics[len(p.topics)-1].tasks[0].From.Partition.Queues = []byte("state")

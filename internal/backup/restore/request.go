@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/api/adminapi"
+	"galgo/internal/api/topicname"
 	"galgo/internal/metadata"
 )
 
@@ -48,5 +49,5 @@ func describeSelection(s *metadata.RestoreSource) string {
 	if s.Topic == "" {
 		return fmt.Sprintf("the stream %q", s.Stream)
 	}
-	return fmt.Sprintf("the topic %q in stream %q", s.Topic, s.Stream)
+	return fmt.Sprintf("the topic %q", topicname.Join(s.Stream, s.Topic))
 }

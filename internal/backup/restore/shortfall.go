@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"galgo/internal/api/topicname"
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 )
@@ -30,7 +31,7 @@ func (p *plan) describePartitions(matches func(*Task) bool) (text string) {
 }
 
 func (t *plannedTopic) describePartition(id uint32) string {
-	return fmt.Sprintf("partition %d of topic %q in stream %q", id, t.Name, t.Stream)
+	return fmt.Sprintf("partition %d of topic %q", id, topicname.Join(t.Stream, t.Name))
 }
 
 // isEmpty reports whether the plan reads no extent. A partial partition may have had messages, and has its own refusal.

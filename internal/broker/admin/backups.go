@@ -60,7 +60,7 @@ func (c Caller) unreplicatedStatus(node string, from broker.BackupSettings) admi
 	case s.Store == "" && len(c.Conn().Cluster().Nodes) == 1:
 		s.Unavailable = "store.url is not set; set it to where the backups go, " + example + ", and restart the server"
 	case s.Store == "":
-		s.Unavailable = fmt.Sprintf("store.url is not set on the node %s, and the metadata primary makes the backups; "+
+		s.Unavailable = fmt.Sprintf("store.url is not set on the node %s, and the metadata leader makes the backups; "+
 			"give every node the same one, %s, and restart them one by one", s.Node, example)
 	}
 	return s

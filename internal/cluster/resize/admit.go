@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
@@ -98,7 +99,7 @@ func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, er
 		return peer.Admission{}, peer.Deny(fmt.Errorf("the cluster can admit no disk without the vote of the former data directory of node %q; mount it. "+
 			"If it is lost, restart the other nodes with --await-recovery, run galgo cluster recover --lost %s, and then start this node again", former.Name, former.Name))
 	case !current:
-		return peer.Admission{}, errors.New("it has no contact with the primary of the metadata")
+		return peer.Admission{}, errors.New("it has no contact with the leader of the metadata")
 	case known && former.Disk != o.Disk && o.Replace:
 		if err := s.checkReplacement(ctx, v, former); err != nil {
 			return peer.Admission{}, peer.Deny(err)
@@ -165,8 +166,8 @@ func (s *Service) checkReplacement(ctx context.Context, v *metadata.View, former
 		if m, ok := a.Recorded.On(former.ID); ok && a.Recorded.Len() == 1 && m.ID >= former.FirstMemberID {
 			stream, _ := v.Stream(galgo.NumericID(p.Stream))
 			topic, _ := v.TopicOf(p)
-			return fmt.Errorf("the former data directory of node %q has the only replica of partition %d of topic %q in stream %q; mount it. "+
-				"If it is lost, join under another name, or first delete such topics or use galgo cluster recover", former.Name, p.ID, topic.Name, stream.Name)
+			return fmt.Errorf("the former data directory of node %q has the only replica of partition %d of topic %q; mount it. "+
+				"If it is lost, join under another name, or first delete such topics or use galgo cluster recover", former.Name, p.ID, topicname.Join(stream.Name, topic.Name))
 		}
 	}
 	return nil

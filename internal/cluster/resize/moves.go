@@ -148,7 +148,7 @@ func (c *replicaStates) obstacle(a topology.Assignment, report allocator.GroupRe
 	case c.hasEntered(a):
 		return "its new members to confirm the change"
 	}
-	wait := "its primary to change the members, which needs equal and intact replicas, and no backup that holds the group"
+	wait := "its leader to change the members, which needs equal and intact replicas, and no backup that holds the group"
 	for m := range a.Wanted.All() {
 		switch g, name := c.of(a.Group, m), c.name(membership.NodeID(m.Node)); {
 		case a.Recorded.Has(m):

@@ -141,7 +141,7 @@ func (s *Service) CheckStop(ctx context.Context, name string) (adminapi.StopChec
 		return adminapi.StopCheck{}, errNoNode(name)
 	}
 	if !s.o.Engine.Current() {
-		return adminapi.StopCheck{}, galgo.Errorf(galgo.CodeTransientNotAccepted, "this node has no contact with the primary of the metadata; stop no node now")
+		return adminapi.StopCheck{}, galgo.Errorf(galgo.CodeTransientNotAccepted, "this node has no contact with the leader of the metadata; stop no node now")
 	}
 	check := adminapi.StopCheck{Groups: []adminapi.GroupAtRisk{}, Silent: []string{}}
 	for _, id := range ids {

@@ -238,7 +238,7 @@ func (s *Service) Submit(ctx context.Context, req metadata.Request) error {
 	code := r.Code
 	switch {
 	case !ok:
-		return galgo.Errorf(galgo.CodeTransientNotCommitted, "the primary of the metadata has not responded; galgo node list shows whether the request has taken effect")
+		return galgo.Errorf(galgo.CodeTransientNotCommitted, "the leader of the metadata has not responded; galgo node list shows whether the request has taken effect")
 	case r.Outcome == metadata.OutcomeReply:
 		code, _, _ = schema.SplitResult(r.Body)
 	}

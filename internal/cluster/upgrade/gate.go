@@ -116,7 +116,7 @@ func describeWait(v *metadata.View, nodes []Node) string {
 	case len(silent) > 0:
 		return fmt.Sprintf("%s; down, or on an earlier release: %s", what, strings.Join(silent, ", "))
 	case len(recovering) > 0 && v.Bootstrapped() && !v.HasFounders():
-		return fmt.Sprintf("%s; catching up: %s; if that does not end, start all nodes on their earlier release, and repair or delete the partitions that have no primary there",
+		return fmt.Sprintf("%s; catching up: %s; if that does not end, start all nodes on their earlier release, and repair or delete the partitions that have no leader there",
 			what, strings.Join(recovering, ", "))
 	case len(recovering) > 0:
 		return fmt.Sprintf("%s; catching up: %s", what, strings.Join(recovering, ", "))

@@ -192,7 +192,7 @@ var errInterrupted = errors.New("the pass was interrupted")
 // errPinned gives up a run, because a message that it may remove is needed again.
 var errPinned = fmt.Errorf("%w by a queue", errInterrupted)
 
-var errViewChanges = errors.New("its primary changes more often than a pass takes; find the cause of the view changes in the log")
+var errViewChanges = errors.New("its leader changes more often than a pass takes; find the cause of the view changes in the log")
 
 // lostPasses counts the passes that a view change has ended since any primary last completed one.
 type lostPasses struct {

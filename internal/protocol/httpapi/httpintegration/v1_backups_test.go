@@ -33,7 +33,7 @@ func TestBackupAndRestore(t *testing.T) {
 	n.Do("POST /v1/restore", `{"topic":"t"}`).Want(400, "its stream")
 	n.Do("POST /v1/restore", `{"backup":-1}`).Want(400, `"field":"backup"`, "the id or the number")
 	n.Do("POST /v1/restore", `{"stream":1}`).Want(400, `"field":"stream"`)
-	n.Do("POST /v1/restore", `{"stream":"s","topic":"s.t"}`).Want(404, `has no topic \"s.t\" in stream`)
+	n.Do("POST /v1/restore", `{"stream":"s","topic":"s.t"}`).Want(404, `has no topic \"s.s.t\"`)
 	n.Do("POST /v1/restore", `{"topic":"s.t","backup":"9"}`).Want(404, "no readable backup 9")
 	n.Do("POST /v1/restore", `{"topic":"s.t","backup":1,"as_topic":"u"}`).Want(202, `"stream":"s","topic":"t"`, `"as_topic":"u"`)
 	awaitBody(t, n, "GET /v1/restore", `"phase":"done"`)

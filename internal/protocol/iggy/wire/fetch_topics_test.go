@@ -30,9 +30,9 @@ func TestBoundsOfAFetchOfTopics(t *testing.T) {
 		positions []int // of each topic
 		ok        bool
 	}{
-		"no topic":             {nil, false},
-		"a topic without any":  {[]int{1, 0}, false},
-		"the most positions":   {[]int{FetchTargetsMax - 1, 1}, true},
+		"no topic":              {nil, false},
+		"a topic without any":   {[]int{1, 0}, false},
+		"the most positions":    {[]int{FetchTargetsMax - 1, 1}, true},
 		"too many in their sum": {[]int{FetchTargetsMax, 1}, false},
 	} {
 		r := fetchOfTopics()
