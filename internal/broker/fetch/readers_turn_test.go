@@ -2,7 +2,10 @@ package fetch
 
 import (
 	"log/slog"
+	"runtime"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -60,5 +63,23 @@ func TestSearchesRestOnlyWhileOtherWorkWaits(t *testing.T) {
 				t.Errorf("busy %t: ten rounds of 1 ms take %v, want %v", isBusy, time.Since(began), want)
 			}
 		})
+	}
+}
+
+func TestGoroutinesThatWaitForACPUAreSeen(t *testing.T) {
+	var isSeen atomic.Bool
+	var spinning sync.WaitGroup
+	for range 2*runtime.GOMAXPROCS(0) + 1 {
+		spinning.Go(func() {
+			for i := 0; i < 100_000 && !isSeen.Load(); i++ {
+				if goroutinesWait() {
+					isSeen.Store(true)
+				}
+			}
+		})
+	}
+	spinning.Wait()
+	if !isSeen.Load() {
+		t.Error("no goroutine has waited, although they were more than the CPUs")
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,6 +23,7 @@ import (
 	"galgo/internal/broker/auth"
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/broker/groups"
+	"galgo/internal/broker/limits"
 	"galgo/internal/config"
 	"galgo/internal/message/payload"
 	"galgo/internal/metadata/schema"
@@ -68,7 +71,7 @@ func inRig(t *testing.T, http2 bool, test func(*rig)) {
 		r.addTopic("t")
 		test(r)
 		stop()
-		time.Sleep(time.Minute) // What was read ahead for the next pages expires.
+		time.Sleep(31 * time.Second) // What was read ahead for the next pages expires.
 		equal(t, "connections, watches, budget free", fmt.Sprint(r.server.Open(), r.node.Watching(), r.isFree(budget)), "0 0 true")
 	})
 }
@@ -197,12 +200,12 @@ func TestAReadWaits(t *testing.T) {
 	})
 }
 
-func TestEachOfManySlowSearchesGetsOn(t *testing.T) {
+func TestSearchesTakeTurnsOnHalfOfTheCPUs(t *testing.T) {
 	inRig(t, false, func(r *rig) {
 		r.fill(100)
 		r.pollTime.Store(int64(50 * time.Millisecond))
 		var searches sync.WaitGroup
-		for range 6 {
+		for range runtime.GOMAXPROCS(0)/2 + 3 {
 			searches.Go(func() {
 				var p page
 				if err := json.Unmarshal([]byte(r.do("GET "+topic+"/messages?contains=y", "")), &p); err != nil || p.Scanned == 0 || p.Remaining == 0 {
@@ -211,6 +214,10 @@ func TestEachOfManySlowSearchesGetsOn(t *testing.T) {
 			})
 		}
 		searches.Wait()
+		isForATurn := func(w limits.WaitTotals) bool { return w.Resource == "http_search" }
+		if !slices.ContainsFunc(r.server.Broker.Limits().Waits(), isForATurn) {
+			r.Error("no search has waited for its turn")
+		}
 	})
 }
 
