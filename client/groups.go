@@ -86,8 +86,11 @@ func (c *Client) DeleteConsumerGroup(ctx context.Context, stream, topic, group g
 // automatically.
 func (c *Client) JoinConsumerGroup(ctx context.Context, stream, topic, group galgo.Identifier) error {
 	err := changeGroup(ctx, c, "join group", wire.CommandJoinConsumerGroup, stream, topic, group)
-	if code, _ := galgo.CodeOf(err); code == galgo.CodeConsumerGroupPartitionNotOwned {
+	switch {
+	case refused(err, galgo.CodeConsumerGroupPartitionNotOwned):
 		return fmt.Errorf("%w: the group has Kafka clients as members; stop them first, or choose another group", err)
+	case refused(err, galgo.CodeInvalidOptionValue):
+		return fmt.Errorf("%w: the cluster has no room for another member. Until galgo cluster upgrade, one client can be in at most 1,024 groups, one for each topic", err)
 	}
 	return err
 }

@@ -91,7 +91,7 @@ func TestRestoreOfParts(t *testing.T) {
 	r.all("produce shop.orders two", "backup create")
 	r.expect("restore --topic shop.orders", ExitExists, "orders")
 	r.expect("restore", ExitExists, "cluster without streams")
-	r.expect("restore --topic shop.absent", ExitNotFound, `"absent"`)
+	r.expect("restore --topic shop.absent", ExitNotFound, `"shop.absent"`)
 	r.all("topic delete shop.orders --yes", "backup create")
 
 	r.expect("restore --topic shop.orders", ExitOK, "Restored the topic shop.orders: 1 topic", "Retention is paused for 1 restored topic: shop.orders.")

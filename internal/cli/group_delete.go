@@ -58,7 +58,7 @@ func deleteWholeGroup(ctx context.Context, e *env, yes, allTopics bool, name str
 			}
 			err = c.Admin().DeleteGroup(ctx, name, topics)
 			if err != nil && len(parts) > 1 {
-				return withHint(err, "It may be gone from some topics; galgo group get "+shellWords(name)+" shows the others.")
+				return fmt.Errorf("%w\nthe group may be gone from some topics; galgo group get %s shows the others", err, shellWords(name))
 			} else if err != nil {
 				return err
 			}

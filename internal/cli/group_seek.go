@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -305,14 +306,27 @@ func commitSteps(ctx context.Context, steps []seekStep) error {
 		}
 		return nil
 	})
-	if err == nil || len(moved) == 0 {
+	if err == nil || len(moved.done)+len(moved.uncertain) == 0 {
 		return err
 	}
-	places := make([]string, len(moved))
-	for i, s := range moved {
-		places[i] = s.place()
+	return fmt.Errorf("%w\nmoved: %s; perhaps moved: %s; any others are unchanged", err, placesOf(moved.done), placesOf(moved.uncertain))
+}
+
+// placesOf names the partitions of some steps, and gives adjacent ones as a range.
+func placesOf(steps []*seekStep) string {
+	var places []string
+	for len(steps) > 0 {
+		first, n := steps[0], 1
+		for n < len(steps) && steps[n].Topic == first.Topic && steps[n].Partition == first.Partition+uint32(n) {
+			n++
+		}
+		place := first.place()
+		if n > 1 {
+			place += fmt.Sprint(" to ", steps[n-1].Partition)
+		}
+		places, steps = append(places, place), steps[n:]
 	}
-	return withHint(err, "The group has been moved only in "+strings.Join(places, ", ")+".")
+	return cmp.Or(strings.Join(places, ", "), "none")
 }
 
 // planSeek computes the seek for each partition of a topic, or for those in only.

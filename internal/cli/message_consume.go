@@ -31,7 +31,7 @@ func consumeCommand() *command {
 		long: `Print the value of each message on a line, from all partitions, until the place
 of --to or else until it is interrupted. Each partition is printed in order.
 --output json prints whole messages, which galgo topic import reads.
-Without --to, a pattern also takes the topics that are created later.
+A pattern must match some topic. Without --to it also takes later ones.
 
 A place is start, end, an offset such as 17, a number of messages before the end
 such as -10, or a time. It applies to each partition. A time is "1h ago" or 1h,

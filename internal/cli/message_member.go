@@ -25,9 +25,12 @@ func asMember(ctx context.Context, c *client.Client, parts []groupPart, do func(
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
 	defer cancel()
-	_, notLeft := changeEach(ctx, joined, func(ctx context.Context, p groupPart) error {
+	_, notLeft := changeEach(ctx, joined.done, func(ctx context.Context, p groupPart) error {
 		return c.LeaveConsumerGroup(ctx, p.stream, p.topic, p.group)
 	})
+	if ctx.Err() != nil { // A finished change must not look as if it should be repeated.
+		return err
+	}
 	return errors.Join(err, notLeft)
 }
 

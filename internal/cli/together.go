@@ -3,8 +3,11 @@ package cli
 import (
 	"cmp"
 	"context"
+	"fmt"
 
 	"golang.org/x/sync/errgroup"
+
+	"galgo/client"
 )
 
 // requestsAtATime is what the client keeps in flight on one connection.
@@ -30,9 +33,21 @@ func checkEach[T any](ctx context.Context, items []T, check func(context.Context
 	return err
 }
 
-// changeEach makes a change for each item, and returns the items for which it has, and the first error by their order. An error
-// interrupts no other change, because its outcome would then be unknown.
-func changeEach[T any](ctx context.Context, items []T, change func(context.Context, T) error) (changed []T, _ error) {
+// changes says what has become of the items of changeEach, in their order. Those in neither list are unchanged.
+type changes[T any] struct{ done, uncertain []T }
+
+// count words a partial result, as in "3 of 5 topics are deleted".
+func (c changes[T]) count(all int, what string) string {
+	text := fmt.Sprintf("%d of %d %s", len(c.done), all, what)
+	if len(c.uncertain) > 0 {
+		text += fmt.Sprintf(", and perhaps %d more", len(c.uncertain))
+	}
+	return text
+}
+
+// changeEach makes a change for each item, and returns the first error by their order. An error interrupts no other change,
+// because the outcome of that would then be unknown.
+func changeEach[T any](ctx context.Context, items []T, change func(context.Context, T) error) (c changes[T], _ error) {
 	errs := make([]error, len(items))
 	var changing errgroup.Group
 	changing.SetLimit(requestsAtATime)
@@ -44,11 +59,14 @@ func changeEach[T any](ctx context.Context, items []T, change func(context.Conte
 	}
 	_ = changing.Wait() // No function returns an error.
 	for i, err := range errs {
-		if err == nil {
-			changed = append(changed, items[i])
+		switch {
+		case err == nil:
+			c.done = append(c.done, items[i])
+		case client.OutcomeOf(err) != client.NotApplied:
+			c.uncertain = append(c.uncertain, items[i])
 		}
 	}
-	return changed, cmp.Or(errs...)
+	return c, cmp.Or(errs...)
 }
 
 // pointersTo lets the functions above fill in their items.

@@ -103,22 +103,41 @@ func deleteTopics(ctx context.Context, e *env, yes, ifExists bool, names []strin
 			return human.Count(uint64(len(found)), "topic") + ":" + strings.Join(lines, ""), nil
 		}
 		return e.confirmThen(ctx, limited, yes || len(found) == 0, loss, func(ctx context.Context) error {
-			deleted, err := changeEach(ctx, found, func(ctx context.Context, t client.TopicRef) error {
-				err := c.DeleteTopic(ctx, galgo.NamedID(t.Stream), galgo.NamedID(t.Topic))
-				if isMissing(err) {
-					return nil
-				}
-				return err
-			})
-			for _, t := range deleted {
-				e.say("Topic %s is deleted.", t.Name)
-			}
-			if err != nil {
-				return fmt.Errorf("%d of %d topics are deleted: %w", len(deleted), len(found), err)
-			}
-			return nil
+			return deleteAll(ctx, e, c, found)
 		})
 	})
+}
+
+// deleteAll tries a protected topic first, so that its refusal leaves all topics as they are.
+func deleteAll(ctx context.Context, e *env, c *client.Client, topics []client.TopicRef) error {
+	deleteOne := func(ctx context.Context, t client.TopicRef) error {
+		err := c.DeleteTopic(ctx, galgo.NamedID(t.Stream), galgo.NamedID(t.Topic))
+		if isMissing(err) {
+			return nil
+		}
+		return err
+	}
+	isProtected, _ := askEach(ctx, topics, func(ctx context.Context, t client.TopicRef) (bool, error) {
+		d, _ := c.Topic(ctx, galgo.NamedID(t.Stream), galgo.NamedID(t.Topic)) // After an error the server's guard still holds.
+		return slices.ContainsFunc(d.Options, func(o galgo.Header) bool {
+			return o.Key.String() == galgo.OptionProtected && o.Value.String() == "true"
+		}), nil
+	})
+	first := slices.Index(isProtected, true)
+	if first >= 0 {
+		err := deleteOne(ctx, topics[first])
+		if err != nil {
+			return fmt.Errorf("0 of %d topics are deleted: %w", len(topics), err)
+		}
+	}
+	deleted, err := changeEach(ctx, topics, deleteOne)
+	for _, t := range deleted.done {
+		e.say("Topic %s is deleted.", t.Name)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", deleted.count(len(topics), "topics are deleted"), err)
+	}
+	return nil
 }
 
 // topicsToDelete fails for a missing topic, unless ifExists is set.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"galgo"
 	"galgo/client"
@@ -310,7 +311,7 @@ func (m *importer) add(ctx context.Context, p *importedPartition, message inputM
 	}
 	message.complete()
 	if !p.fits(message.Message) {
-		if err := p.send(ctx, &m.progress); err != nil {
+		if err := p.send(ctx, m.progress.add); err != nil {
 			return err
 		}
 	}
@@ -324,10 +325,13 @@ func (m *importer) add(ctx context.Context, p *importedPartition, message inputM
 
 func (m *importer) sendAll(ctx context.Context) error {
 	m.held = 0
-	for i := range m.partitions {
-		if err := m.partitions[i].send(ctx, &m.progress); err != nil {
-			return err
-		}
+	var counting sync.Mutex
+	count := func(messages int) {
+		counting.Lock()
+		defer counting.Unlock()
+		m.progress.add(messages)
 	}
-	return nil
+	holding := slices.DeleteFunc(pointersTo(m.partitions), func(p *importedPartition) bool { return len(p.batch) == 0 })
+	_, err := changeEach(ctx, holding, func(ctx context.Context, p *importedPartition) error { return p.send(ctx, count) })
+	return err
 }

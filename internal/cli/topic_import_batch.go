@@ -51,7 +51,7 @@ func (p *importedPartition) hold(m inputMessage) {
 
 // send sends the batch and waits for the acknowledgement, so a partition never has a later batch
 // without an earlier one.
-func (p *importedPartition) send(ctx context.Context, done *progressLines) error {
+func (p *importedPartition) send(ctx context.Context, count func(messages int)) error {
 	if len(p.batch) == 0 {
 		return nil
 	}
@@ -62,7 +62,7 @@ func (p *importedPartition) send(ctx context.Context, done *progressLines) error
 	if err != nil {
 		return fmt.Errorf("messages from line %d on: %w", p.first.number, p.explainHiddenKeys(explainLargeBatch(err, p.bytes)))
 	}
-	done.add(len(p.batch))
+	count(len(p.batch))
 	if err := p.checkBaseOffset(ctx, placement.BaseOffset); err != nil {
 		return err
 	}

@@ -88,7 +88,7 @@ func (f *trimFlags) run(ctx context.Context, e *env, yes bool, args []string) er
 			if !f.dryRun {
 				trimmed, err := changeEach(ctx, pointersTo(steps), func(ctx context.Context, s *trimStep) error { return s.do(ctx, c) })
 				if err != nil {
-					return fmt.Errorf("%d of %d partitions are trimmed; %w", len(trimmed), len(steps), err)
+					return fmt.Errorf("%s; %w", trimmed.count(len(steps), "partitions are trimmed"), err)
 				}
 			}
 			t := table{{"Topic", "Partition", "First Offset", "Messages Deleted"}}
