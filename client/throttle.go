@@ -41,3 +41,7 @@ func (t *throttle) explain(err error) error {
 	}
 	return fmt.Errorf("%w: %w: %s", err, ErrThrottled, t.last.Load().reason)
 }
+
+// ExplainWait adds [ErrThrottled] and the quota to the reason why a program has stopped waiting, if the server makes the client
+// wait for one. Calls do that themselves; a [Reader] returns the error of its context as it is.
+func (c *Client) ExplainWait(err error) error { return c.calls.pending.throttle.explain(err) }

@@ -175,6 +175,8 @@ func (p *polling) run(ctx context.Context, partitions []uint32) error {
 	if err != nil || !p.commit {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, p.e.globals.timeout)
+	defer cancel()
 	for partition, offset := range next {
 		err = p.commitUpTo(ctx, partition, offset)
 		if err != nil {
@@ -187,7 +189,7 @@ func (p *polling) run(ctx context.Context, partitions []uint32) error {
 // newReading returns one with the output that the flags choose, and the function that completes that output.
 func (p *polling) newReading() (r *reading, finish func(succeeded bool) error, _ error) {
 	r, finish = newReading(p.e, p.topic.client, "message poll", nil), func(bool) error { return nil }
-	r.left = uint64(p.count)
+	r.left, r.waitMax = uint64(p.count), p.e.globals.timeout
 	switch {
 	case p.file != "":
 		f, err := os.Create(p.file)
@@ -208,7 +210,9 @@ func (p *polling) newReading() (r *reading, finish func(succeeded bool) error, _
 func (p *polling) read(ctx context.Context, r *reading, partition uint32) error {
 	cfg := client.ReaderConfig{Topics: []string{p.name}, Partitions: []uint32{partition}, Start: p.start, End: client.End(), VerifyChecksums: true}
 	if p.start == (client.Position{}) { // Only a poll tells a consumer that messages after its offset were deleted.
-		b, err := r.client.Poll(ctx, client.PollRequest{Consumer: p.who, Stream: p.topic.stream, Topic: p.topic.topic, Partition: partition, Strategy: galgo.FromNext(), Count: 1})
+		limited, cancel := context.WithTimeout(ctx, r.waitMax)
+		defer cancel()
+		b, err := r.client.Poll(limited, client.PollRequest{Consumer: p.who, Stream: p.topic.stream, Topic: p.topic.topic, Partition: partition, Strategy: galgo.FromNext(), Count: 1})
 		if err != nil || b.Len() == 0 || b.PartitionID != partition { // The partition may have moved to another member.
 			return err
 		}

@@ -45,12 +45,15 @@ type reading struct {
 	left     uint64 // messages to print
 	// isEndless makes it outlast outages, and an interrupt its normal end. A script that reads to an end must not hang.
 	isEndless bool
-	begin     func(context.Context, *client.Reader) error // runs before the first record; may be nil
-	onLost    func(*client.LostError) error
+	// waitMax, unless it is 0, limits each wait for a record. The time that the output takes does not count.
+	waitMax time.Duration
+	begin   func(context.Context, *client.Reader) error // runs before the first record; may be nil
+	onLost  func(*client.LostError) error
 
 	reader      *client.Reader
 	message     readMessage
-	next        uint64 // the offset after the last message that was printed
+	waiting     *time.Timer // ends the reading after waitMax; nil between the waits
+	next        uint64      // the offset after the last message that was printed
 	inGroup     bool
 	stalled     bool
 	committedAt time.Time
@@ -73,6 +76,8 @@ func (r *reading) run(ctx context.Context, cfg client.ReaderConfig) (err error) 
 		return usagef("%v", err)
 	}
 	r.inGroup, r.committedAt = cfg.Group != "", time.Now()
+	r.beginWait(stop)
+	defer r.endWait()
 	if r.begin != nil {
 		err = r.begin(running, r.reader)
 	}
@@ -114,10 +119,26 @@ func (r *reading) complete(ctx context.Context, cfg client.ReaderConfig, stop co
 		if r.isEndless {
 			r.selector.idle()
 		}
+		r.beginWait(stop)
 	}
 	cfg.OnRevoked = func([]client.TopicPartition) { stopOn(r.commit(ctx)) }
 	cfg.OnOutage = func(err error) { stopOn(r.outlast(ctx, err)) }
 	return cfg
+}
+
+func (r *reading) beginWait(stop context.CancelCauseFunc) {
+	if r.waitMax > 0 && r.waiting == nil {
+		r.waiting = time.AfterFunc(r.waitMax, func() {
+			stop(r.client.ExplainWait(fmt.Errorf("%s: no message has arrived: %w", r.command, context.DeadlineExceeded)))
+		})
+	}
+}
+
+func (r *reading) endWait() {
+	if r.waiting != nil {
+		r.waiting.Stop()
+		r.waiting = nil
+	}
 }
 
 // outlast explains an outage, or returns its error if the command must not wait.
@@ -147,6 +168,7 @@ func (r *reading) printAll(ctx context.Context) error {
 	const recordsPerClockRead = 256
 	for read := 1; r.left > 0; read++ {
 		record, err := r.reader.Next(ctx)
+		r.endWait()
 		lost, isLost := err.(*client.LostError)
 		switch {
 		case err == io.EOF:
