@@ -129,7 +129,7 @@ func (r *reading) complete(ctx context.Context, cfg client.ReaderConfig, stop co
 func (r *reading) beginWait(stop context.CancelCauseFunc) {
 	if r.waitMax > 0 && r.waiting == nil {
 		r.waiting = time.AfterFunc(r.waitMax, func() {
-			stop(r.client.ExplainWait(fmt.Errorf("%s: no message has arrived: %w", r.command, context.DeadlineExceeded)))
+			stop(&client.Error{Call: "wait for a message", Outcome: client.NotApplied, Err: r.client.ExplainWait(context.DeadlineExceeded)})
 		})
 	}
 }
